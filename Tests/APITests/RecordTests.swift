@@ -65,6 +65,17 @@ struct RecordTests {
         (read, "{'reads':[{'prefix':[],'filter':{'a':{'$near':1}}}]}", "reads[0].filter is invalid"),
         (read, "{'reads':[{'prefix':[],'cursor':'AAAA'}]}", "reads[0].cursor must be the cursor"),
         (read, "{'reads':[{'prefix':[],'limit':-1}]}", "reads[0].limit must be a whole number"),
+        (write, steps(put("'s'", "k", "'value':1,'vector':[0,-0.0,1e-60]")), "steps[0].vector must not be all zeros"),
+        (write, steps(put("'s'", "k", "'value':1,'vector':[1,1e39]")), "fit a 32-bit float, but has inf at index 1"),
+        (write, steps(put("'s'", "k", "'value':1,'vector':'AADAfw=='")), "but has nan at index 0"),
+        (write, steps(put("'s'", "k", "'value':1,'vector':'AADAfwA='")), "steps[0].vector must be a list of numbers"),
+        (write, steps(put("'s'", "k", "'value':1,'vector':[1,null]")), "steps[0].vector must be a list of numbers"),
+        (write, steps(put("'s'", "k", "'value':1,'vector':[]")), "must have 1 to 4096 numbers, not 0"),
+        (write, steps(put("'s'", "k", "'value':1,'vectors':[1]")), "steps[0].vectors must be a list of vectors"),
+        (write, steps(put("'s'", "k", "'value':1,'vectors':[[1],[1,2]]")), "steps[0].vectors[1] must have 1 numbers"),
+        (read, "{'reads':[{'prefix':[],'vector':\(Array(repeating: 1, count: 4_097))}]}", "4096 numbers, not 4097"),
+        (read, "{'reads':[{'prefix':[],'vector':[1],'query':'a'}]}", "reads[0].query and vector exclude each other"),
+        (read, "{'reads':[{'prefix':[],'vector':[1],'order':'key'}]}", "reads[0].vector returns the best match first"),
         (spaces, "{'depth':0}", "depth must be a whole number, at least 1"),
     ])
     func `a malformed request names its field`(line: String, body: String, message: String) async throws {
@@ -117,6 +128,33 @@ struct RecordTests {
         let deleted = await node.expect(200, Self.write, Self.steps("{'op':'delete_prefix','prefix':[]}"), by: "ann")
         #expect(deleted["results"] == [["deleted": 1]])
         #expect(await Self.found(node, "{'prefix':[]}", by: "root").count == 3)
+    }
+
+    @Test func `a vector finds the records that the key may read, and another dimension is refused`() async throws {
+        let node = try await KeyedNode.withRootKey()
+        await node.grant("ann", "read:a/**")
+        let puts = Self.steps(
+            Self.put("'a'", "far", "'value':1,'vectors':[[-3,0.1],[-3,4]]"), Self.put("'a'", "none"),
+            Self.put("'a','x'", "near", "'value':1,'vector':'AACAPwAAAAA='"),
+            Self.put("'b'", "k", "'value':1,'vector':[1]"))
+        await node.expect(200, Self.write, puts, by: "root")
+        let found = await Self.found(node, "{'prefix':[],'vector':[2,0],'with_vectors':true}", by: "ann")
+        #expect(found.map { $0["score"] } == [1.0, -0.6])
+        #expect(found.map { $0["vectors"] } == [[[1.0, 0.0]], [[-3.0, 0.1], [-3.0, 4.0]]])
+        #expect(await Self.found(node, "{'space':['a'],'key':'far'}", by: "ann").map { $0["vectors"] } == [nil])
+        let mixed = await node.expect(400, Self.read, "{'reads':[{'prefix':[],'vector':[2,0]}]}", by: "root")
+        #expect(mixed.text.contains("has 2 numbers, but the vectors in the space 'b' have 1"))
+        let long = await node.expect(
+            400, Self.write, Self.steps(Self.put("'a'", "k", "'value':1,'vector':[1,2,3]")), by: "root")
+        #expect(long.text.contains("has 3 numbers, but the vectors in its space have 2"))
+    }
+
+    @Test func `below feature level 11 only requests with a vector get 503`() async throws {
+        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.records))
+        await node.expect(503, Self.write, Self.steps(Self.put("'s'", "k", "'value':1,'vector':[1]")), by: nil)
+        await node.expect(503, Self.read, "{'reads':[{'prefix':[],'vector':[1]}]}", by: nil)
+        await node.expect(200, Self.write, Self.steps(Self.put("'s'"), Self.put("'s'")), by: nil)
+        #expect(await Self.found(node, "{'prefix':[],'with_vectors':true}").count == 1)
     }
 
     @Test func `below feature level 10 every route answers 503`() async throws {

@@ -61,6 +61,20 @@ import Testing
         #expect(await write([append], on: copy).text.contains("00000000000000000002"))
     }
 
+    @Test func `an export has the vectors, and an import compares them`() async throws {
+        await write([put("'a'", "k", "'value':1,'vectors':[[0.1,1e-40],[3,-4]]")])
+        let file = try await export()
+        expectSame(file["format_version"], 4)
+        let copy = try await KeyedNode.withRootKey()
+        await write([put("'a'", "k", "'value':1,'vector':[3,-4]")], on: copy)
+        for count in ["replaced", "unchanged"] {
+            expectSame(
+                await copy.expect(200, "POST import?on_conflict=replace", file.text, by: "root")["records"]?[count], 1)
+        }
+        let read = "{'reads':[{'prefix':[],'vector':[3,-4],'with_vectors':true}]}"
+        #expect(await copy.call("POST /api/v2/read", read, by: "root").text.contains("[[0.1,1e-40],[3.0,-4.0]]"))
+    }
+
     @Test func `the conflict rule decides between different records`() async throws {
         await write([put("'a'", "k", "'value':'old'")])
         let old = try await export().text
@@ -91,7 +105,8 @@ import Testing
         expectSame(await all(on: copy), await all())
     }
 
-    @Test func `a write refuses a condition in a header`() async {
+    @Test func `a write and an erasure refuse a condition in a header`() async {
+        await node.with("if-match", "\"7\"").expect(400, "POST /api/v2/erase", "{'space':['a']}", by: "root")
         let body = "{'steps':[" + put("'a'", "k") + "]}"
         await node.with("if-none-match", "*").expect(400, "POST /api/v2/write", body, by: "root")
         await node.with("if-match", "\"7\"").expect(400, "POST /api/v2/write", body, by: "root")

@@ -42,6 +42,14 @@ import Testing
         }
     }
 
+    @Test func `the report counts the texts that wait for a vector`() throws {
+        try put(["a": "one", "b": "two", "c": "three", "d": nil])
+        #expect(test.store.vectorReport().queuedRecords == 3)
+        try embed([1: [Self.east]])
+        try write([.delete(Self.space, key: "b")])
+        #expect(test.store.vectorReport().queuedRecords == 1)
+    }
+
     @Test(arguments: ["When is the deploy freeze?", "lantern/lamps", "10:30", "什么时候部署", "C++ freezes"])
     func `the words of a text score as they do in a memory`(query: String) throws {
         let texts = [

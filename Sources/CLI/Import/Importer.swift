@@ -162,7 +162,7 @@ public struct Importer: Sendable {
         var body = Array(#"{"\#(table.rawValue)":["#.utf8) + batch.rows + "]".utf8
         if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
         // A node that does not know records then refuses them, instead of ignoring them.
-        if table == .records { body += #","format_version":\#(JSONImportSource.formatVersionMax)"#.utf8 }
+        if table == .records { body += #","format_version":3"#.utf8 }
         body += "}".utf8
         let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
         let result: MemoryClient.Answer

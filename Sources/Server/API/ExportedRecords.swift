@@ -13,7 +13,8 @@ extension RecordFields {
             try optional(name, "a time in RFC 3339 format") { $0.stringValue.flatMap(Timestamp.parse) }
         }
         try allow([
-            "space", "key", "json", "bytes", "text", "ttl_secs", "version", "created_at", "updated_at", "expires_at",
+            "space", "key", "json", "bytes", "text", "vectors", "ttl_secs", "version", "created_at", "updated_at",
+            "expires_at",
         ])
         if let json = try text("json"), !JSONValue.isOneValue(json) {
             throw failure("json", "must hold one JSON value")

@@ -5,7 +5,8 @@ import Operations
 /// Writes records and the results of steps. A JSON value is copied as it was stored, without being parsed.
 extension JSONWriter {
     /// Writes a record. Without its content, it has `size` instead of the value and the text.
-    /// - Parameter quotesValue: Whether a JSON value is written as a string, under the name `json`.
+    /// - Parameter quotesValue: Whether a JSON value is written as a string, under the name `json`, and each vector as
+    ///   base64.
     public mutating func record(_ record: StoredRecord, quotesValue: Bool = false) {
         beginObject()
         key("space")
@@ -26,6 +27,14 @@ extension JSONWriter {
         } else {
             key("size")
             integer(record.valueBytes)
+        }
+        if let vectors = record.vectors {
+            key("vectors")
+            beginArray()
+            for vector in vectors.all {
+                if quotesValue { base64(VectorBytes.bytes(vector)) } else { numbers(vector) }
+            }
+            endArray()
         }
         key("version")
         integer(record.version)
@@ -79,7 +88,12 @@ extension JSONWriter {
         integer(ranking.pendingCount)
     }
 
-    private mutating func base64(_ content: [UInt8]) {
+    /// Writes the shortest numbers that give these floats again.
+    private mutating func numbers(_ vector: [Float]) {
+        raw(Array("[\(vector.lazy.map(\.description).joined(separator: ","))]".utf8))
+    }
+
+    mutating func base64(_ content: [UInt8]) {
         let quote = [UInt8(ascii: "\"")]
         raw(quote + [UInt8](Data(content).base64EncodedData()) + quote)
     }

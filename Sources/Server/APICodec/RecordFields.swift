@@ -79,6 +79,30 @@ public struct RecordFields {
         try optional(name, "base64 with padding") { $0.stringValue.flatMap { Data(base64Encoded: $0) }.map(Array.init) }
     }
 
+    /// Returns `vector` or `vectors`, or nil if there is neither.
+    public func vectors() throws(APIFailure) -> OwnVectors? {
+        let form = "a list of numbers, or base64 of little-endian 32-bit floats"
+        let one = try optional("vector", form, Self.floats)
+        let many = try optional("vectors", "a list of vectors, each \(form)") { value -> [[Float]]? in
+            let all = value.arrayValue?.compactMap(Self.floats)
+            return all?.count == value.arrayValue?.count ? all : nil
+        }
+        guard one == nil || many == nil else { throw failure("vector", "and vectors exclude each other") }
+        guard let all = one.map({ [$0] }) ?? many, !all.isEmpty else { return nil }
+        do throws(OwnVectors.Invalid) { return try OwnVectors(all) } catch {
+            throw failure(one != nil ? "vector" : error.index.map { "vectors[\($0)]" } ?? "vectors", error.message)
+        }
+    }
+
+    private static func floats(_ value: JSONValue) -> [Float]? {
+        if let text = value.stringValue {
+            guard let bytes = Data(base64Encoded: text), bytes.count.isMultiple(of: 4) else { return nil }
+            return Array(bytes).withUnsafeBytes(VectorBytes.floats)
+        }
+        let floats = value.arrayValue?.compactMap { $0.doubleValue.map { Float($0) } }
+        return floats?.count == value.arrayValue?.count ? floats : nil
+    }
+
     /// Returns the objects of a required list.
     public func objects(_ name: String) throws(APIFailure) -> [RecordFields] {
         guard let list = try optional(name, "a list", \.arrayValue) else { throw failure(name, "is required") }

@@ -151,6 +151,7 @@ extension MemoryOperations {
             .tooLarge(
                 "from steps[\(detail)] on, this write deletes or pops more than one write may, so nothing was written; "
                     + "split it into several writes, or use narrower prefixes")
+        case .otherDimension: .otherDimension(detail)
         case .tooManySweeps:
             .limited("\(detail) large deletions of records are still being cleared; try again", retrySeconds: 1)
         case .versionMissing:

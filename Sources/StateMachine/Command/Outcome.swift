@@ -199,4 +199,7 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case writeTooLarge = 40
     /// `detail` is the limit on unfinished deletions of records.
     case tooManySweeps = 41
+    /// A record's vectors do not fit its space. `detail` is the record's position in the command, its dimension and
+    /// that of the space, separated by spaces.
+    case otherDimension = 50
 }

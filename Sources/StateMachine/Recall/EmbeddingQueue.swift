@@ -15,6 +15,9 @@ struct EmbeddingQueue {
     /// scanned yet.
     var isPartial = true
 
+    /// The number of waiting rows that are records.
+    private(set) var recordCount = 0
+
     var count: Int { waiting.count }
 
     mutating func add(_ row: Int64) {
@@ -23,14 +26,22 @@ struct EmbeddingQueue {
             return
         }
         guard waiting.insert(row).inserted else { return }
+        if VectorRow.recordVersion(row) != nil { recordCount += 1 }
         queue.append(row)
         if queue.count - head > 2 * waiting.count + 1_000 { dropStaleEntries() }
     }
 
     mutating func remove(_ row: Int64) {
-        guard waiting.remove(row) != nil, waiting.isEmpty else { return }
+        guard endWait(of: row), waiting.isEmpty else { return }
         queue = []
         head = 0
+    }
+
+    /// - Returns: whether the row was waiting.
+    private mutating func endWait(of row: Int64) -> Bool {
+        guard waiting.remove(row) != nil else { return false }
+        if VectorRow.recordVersion(row) != nil { recordCount -= 1 }
+        return true
     }
 
     /// Removes stale entries. The cost is proportional to the number of additions since the previous call.
@@ -45,7 +56,7 @@ struct EmbeddingQueue {
         var rows: [Int64] = []
         for _ in 0..<min(queue.count - head, EmbeddingQueue.stepsMax) where rows.count < limit {
             let row = queue.removeLast()
-            if waiting.remove(row) != nil { rows.append(row) }
+            if endWait(of: row) { rows.append(row) }
         }
         return rows
     }
@@ -58,7 +69,7 @@ struct EmbeddingQueue {
             let row = queue[head]
             head += 1
             // A row that was removed and added again is in `queue` twice, but is returned only once.
-            if waiting.remove(row) != nil { rows.append(row) }
+            if endWait(of: row) { rows.append(row) }
         }
         // Compact once half of the array is consumed, so that the cost of moving the rest is amortized.
         if head > 1_000, head * 2 > queue.count {

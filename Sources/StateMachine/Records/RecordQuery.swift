@@ -16,6 +16,8 @@ public struct RecordQuery: Sendable {
     public var isDescending = false
     /// Replaces the order by the rank of the records' texts, and omits the records without one.
     public var search: TextQuery?
+    /// Replaces the order by the cosine between this one vector and the records' own, and omits those without any.
+    public var vector: OwnVectors?
     public var filter: ValueFilter?
     public var limit = 100
     /// Where the results start.
@@ -23,6 +25,10 @@ public struct RecordQuery: Sendable {
     /// Whether to restart the time to live of the results.
     public var renews = false
     public var includesValues = true
+    public var includesVectors = false
+
+    /// Whether the results are ordered by score.
+    public var isRanked: Bool { search != nil || vector != nil }
 
     public init(_ selection: RecordSelection, key: String? = nil) {
         self.selection = selection
@@ -50,6 +56,14 @@ public struct RecordPage<Item: Sendable>: Sendable {
     public var cursor: RecordCursor?
     /// Set if the read has a query.
     public var ranking: RankingReport?
+    /// Set instead of any results if the read's vector does not fit a selected space.
+    public var mismatch: DimensionMismatch?
+}
+
+/// A space whose vectors have another dimension than that of a read.
+public struct DimensionMismatch: Sendable {
+    public var space: RecordSpace
+    public var dimension: Int
 }
 
 /// A position in the results of a read. It names a record, so writes between two pages do not shift it.
@@ -108,6 +122,8 @@ public struct RecordCursor: Hashable, Sendable {
 struct ResponseRoom {
     /// An upper bound on the member names, numbers and times of one result.
     private static let itemBytes = 320
+    /// An upper bound on the text of one number of a vector, with its comma and its share of the brackets.
+    private static let componentBytes = 20
 
     private var count = 0
     /// Every read gets a result, for which room is reserved.
@@ -123,6 +139,7 @@ struct ResponseRoom {
         if let record, let value = record.value {
             size += (record.isJSON ? value.count : value.count / 3 * 4) + Self.escapedSize((record.text ?? "").utf8)
         }
+        size += (record?.vectors?.byteCount ?? 0) / 4 * Self.componentBytes
         isFull = isFull || count == RecordLimits.countMax || (count > 0 && bytes + size > RecordLimits.responseBytesMax)
         count += 1
         bytes += size

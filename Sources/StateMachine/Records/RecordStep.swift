@@ -7,27 +7,39 @@ public struct RecordContent: CommandBody {
     public var isJSON: Bool
     public var text: String?
     public var ttlNanoseconds: Int64?
+    public var vectors: OwnVectors?
 
-    public init(_ value: [UInt8], isJSON: Bool = true, text: String? = nil, ttlNanoseconds: Int64? = nil) {
+    /// The bits of the byte after the value. The second exists from feature level 11 on.
+    private static let (jsonFlag, vectorsFlag): (UInt8, UInt8) = (1, 2)
+
+    public init(
+        _ value: [UInt8], isJSON: Bool = true, text: String? = nil, ttlNanoseconds: Int64? = nil,
+        vectors: OwnVectors? = nil
+    ) {
         self.value = value
         self.isJSON = isJSON
         self.text = text
         self.ttlNanoseconds = ttlNanoseconds
+        self.vectors = vectors
     }
 
     func write(to writer: inout ByteWriter) {
         writer.blob(value)
-        writer.byte(isJSON ? 1 : 0)
+        writer.byte((isJSON ? Self.jsonFlag : 0) | (vectors == nil ? 0 : Self.vectorsFlag))
         writer.optionalText(text)
         writer.optional(ttlNanoseconds) { $0.signed($1) }
+        vectors?.write(to: &writer)
     }
 
     init(from reader: inout ByteReader) throws(CodecError) {
         value = try reader.blob("value", max: RecordLimits.valueBytesMax)
-        isJSON = try reader.bool("is JSON")
+        let flags = try reader.byte("flags")
+        guard flags <= Self.jsonFlag | Self.vectorsFlag else { throw reader.failure("flags: \(flags) is unknown") }
+        isJSON = flags & Self.jsonFlag != 0
         text = try reader.bool("text") ? reader.text("text", max: RecordLimits.textBytesMax) : nil
         ttlNanoseconds = try reader.optionalNumber("ttl")
         guard ttlNanoseconds ?? 1 > 0 else { throw reader.failure("ttl: not positive") }
+        if flags & Self.vectorsFlag != 0 { vectors = try OwnVectors(from: &reader) }
     }
 }
 
@@ -76,6 +88,13 @@ public struct RecordStep: CommandBody {
         }
     }
 
+    var hasVectors: Bool {
+        switch action {
+        case .put(_, _, let content), .append(_, let content): content.vectors != nil
+        case .delete, .deleteAll, .pop, .check: false
+        }
+    }
+
     func write(to writer: inout ByteWriter) {
         func begin(_ number: UInt8, _ place: some CommandBody, _ key: String? = nil, _ content: RecordContent? = nil) {
             writer.byte(number)
@@ -117,7 +136,7 @@ public enum RecordResult: CommandBody {
     case put(version: Int64)
     case appended(key: String, version: Int64)
     case deleted(count: Int)
-    /// The removed record with its content, or nil if the space was empty.
+    /// The removed record with its value and text, or nil if the space was empty.
     case popped(StoredRecord?)
     case checked
     case skipped
@@ -157,7 +176,7 @@ public enum RecordResult: CommandBody {
 
 extension StoredRecord: CommandBody {
     var content: RecordContent {
-        RecordContent(value ?? [], isJSON: isJSON, text: text, ttlNanoseconds: ttlNanoseconds)
+        RecordContent(value ?? [], isJSON: isJSON, text: text, ttlNanoseconds: ttlNanoseconds, vectors: vectors)
     }
 
     func write(to writer: inout ByteWriter) {
@@ -184,7 +203,7 @@ extension StoredRecord: CommandBody {
             updatedNanoseconds: now, ttlNanoseconds: content.ttlNanoseconds,
             expiresNanoseconds: content.ttlNanoseconds.map { Self.expiry(of: $0, from: now) }, isJSON: content.isJSON,
             valueBytes: content.value.count, textBytes: content.text?.utf8.count, value: content.value,
-            text: content.text)
+            text: content.text, vectors: content.vectors)
     }
 }
 

@@ -64,7 +64,7 @@ public struct RecordTotals: Hashable, Sendable {
     /// The number in the key of the last append.
     var appended: Int64 = 0
     public var records: Int64 = 0
-    /// The size of all values and texts.
+    /// The size of all values, texts and callers' vectors.
     public var bytes: Int64 = 0
 
     init() {}

@@ -1,8 +1,8 @@
 /// Puts and removes records for one command.
 ///
-/// Until `finish`, it changes only the tables that decide which records exist, and no state outside SQLite except the
-/// digest. A command can therefore still be refused after some of its steps, by rolling back to a savepoint. Values,
-/// texts and the change stream are written by `finish`.
+/// Until `finish`, it changes only the tables that decide which records exist and which vectors fit, and no state
+/// outside SQLite except the digest. A command can therefore still be refused after some of its steps, by rolling back
+/// to a savepoint. Values, texts and the change stream are written by `finish`.
 struct RecordWriter {
     private enum Effect {
         case added(StoredRecord, replacing: StoredRecord?)
@@ -65,8 +65,10 @@ struct RecordWriter {
             record.expiresNanoseconds = original.expiresNanoseconds
         }
         try context.insert(.records, record.values)
+        if let vectors = content.vectors { try context.add(vectors, of: record) }
+        record.vectors = nil
         totals.records += 1
-        totals.bytes += Int64(record.contentBytes)
+        totals.bytes += Int64(record.contentBytes + (content.vectors?.byteCount ?? 0))
         // A list that was copied from another cluster must continue after its last key.
         if key.utf8.count == Self.appendedDigits, let number = Int64(key), number <= Self.adoptedNumberMax {
             totals.appended = max(totals.appended, number)
@@ -102,10 +104,10 @@ struct RecordWriter {
         in range: RecordRange, through version: Int64 = .max, costMax: Int
     ) throws(StoreError) -> StoredRecord? {
         var (found, cost, next) = ([StoredRecord](), 0, StoredRecord?.none)
-        try context.database.scanRecords(in: range, at: context.entryTime) { record, _ in
+        try context.database.scanRecords(in: range, at: context.entryTime) { record, _ throws(StoreError) in
             guard record.version <= version else { return true }
             if cost < costMax { found.append(record) } else { next = record }
-            cost += record.removalCost
+            cost += record.removalCost(vectorBytes: try context.database.ownVectorBytes(record.version))
             return next == nil
         }
         for record in found { try remove(record) }
@@ -139,11 +141,13 @@ struct RecordWriter {
 
     private mutating func removeRow(_ record: StoredRecord, isReplaced: Bool) throws(StoreError) {
         try context.remove(.records, key: [.integer(record.version)])
+        let vectorBytes = try context.removeOwnVectors(record.version)
         totals.records -= 1
-        totals.bytes -= Int64(record.contentBytes)
-        removalCost += record.removalCost
+        totals.bytes -= Int64(record.contentBytes + vectorBytes)
+        let cost = record.removalCost(vectorBytes: vectorBytes)
+        removalCost += cost
         guard !isReplaced else { return }
-        context.removedBytes += record.removalCost
+        context.removedBytes += cost
         effects.append(.removed(record))
     }
 
@@ -156,8 +160,10 @@ struct RecordWriter {
 
 extension StoredRecord {
     /// An estimate of the bytes that removing the record writes: a page, its name in the change stream, and the vectors
-    /// of its text. The pages of its value are only read, and count less.
-    var removalCost: Int { Schema.pageBytes + 3 * nameBytes + 2 * (textBytes ?? 0) + valueBytes / 16 }
+    /// of its text. The pages of its value and of its own vectors are only read, and count less.
+    fileprivate func removalCost(vectorBytes: Int) -> Int {
+        Schema.pageBytes + 3 * nameBytes + 2 * (textBytes ?? 0) + (valueBytes + vectorBytes) / 16
+    }
 }
 
 extension ApplyContext {

@@ -1,7 +1,7 @@
 // The records of an export. They are in the order of their versions, which an import then preserves.
 
 extension StoredRecord: SizedRow {
-    public var estimatedBytes: Int { 300 + nameBytes + contentBytes }
+    public var estimatedBytes: Int { 300 + nameBytes + contentBytes + (vectors?.byteCount ?? 0) }
 }
 
 extension StoreReader {
@@ -30,6 +30,7 @@ extension StoreReader {
                     return false
                 }
                 try reader.database.loadContent(of: &record)
+                record.vectors = try reader.database.ownVectors(record.version)
                 rows.append(record)
                 bytes += record.estimatedBytes
                 return true

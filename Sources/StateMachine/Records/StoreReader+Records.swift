@@ -12,7 +12,7 @@ extension StoreReader {
         var pages: [RecordPage<StoredRecord>] = []
         var searchCount = 0
         for query in queries {
-            if query.search != nil { searchCount += 1 }
+            if query.isRanked { searchCount += 1 }
             let isLeftOver = room.isFull || searchCount > RecordLimits.searchesMax
             pages.append(isLeftOver ? RecordPage(cursor: query.cursor) : try page(query, at: now, &room))
         }
@@ -26,7 +26,8 @@ extension StoreReader {
         var (skip, hasMore) = (query.cursor.skip, false)
         func offer(_ candidate: StoredRecord) throws(StoreError) -> Bool {
             var record = candidate
-            if let filter = query.filter {
+            // A search by vector applies the filter itself, before it reads a record's vectors.
+            if let filter = query.filter, query.vector == nil {
                 let json = record.isJSON ? try database.recordValue(record.version) : []
                 guard filter.matches(json) else { return true }
                 if record.isJSON, query.includesValues { record.value = json }
@@ -37,6 +38,7 @@ extension StoreReader {
             }
             if page.items.count < query.limit {
                 if query.includesValues { try database.loadContent(of: &record) }
+                if query.includesVectors { record.vectors = try database.ownVectors(record.version) }
                 if room.take(record.space, record) {
                     page.items.append(record)
                     return true
@@ -53,6 +55,9 @@ extension StoreReader {
                 record.score = hit.score
                 guard try offer(record) else { break }
             }
+        } else if let vector = query.vector {
+            let mismatch = try visitNearest(to: vector, query, at: now, offer)
+            page.mismatch = mismatch
         } else {
             try visitCandidates(query, at: now, offer)
         }
@@ -62,7 +67,7 @@ extension StoreReader {
 
     private func cursor(after records: [StoredRecord], _ query: RecordQuery) -> RecordCursor {
         guard let last = records.last else { return query.cursor }
-        guard query.search == nil else { return RecordCursor(skip: query.cursor.skip + records.count) }
+        guard !query.isRanked else { return RecordCursor(skip: query.cursor.skip + records.count) }
         return RecordCursor(.init(space: last.space, key: last.key, version: last.version))
     }
 

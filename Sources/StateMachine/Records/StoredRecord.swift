@@ -8,12 +8,16 @@ public enum RecordLimits {
     public static let nameBytesMax = 64 << 10
     public static let valueBytesMax = 8 << 20
     public static let textBytesMax = 1 << 20
-    /// The size of the values that one write stores, and of the records that it pops.
+    /// The number of vectors of one record, their dimension, and their size together at 4 bytes for each number.
+    public static let vectorsMax = 1_024
+    public static let dimensionMax = 4_096
+    public static let vectorBytesMax = 4 << 20
+    /// The size of the values and vectors that one write stores, and of the records that it pops.
     public static let writeBytesMax = 16 << 20
     /// The number of steps in a write, of reads in a request, and of records or spaces in a response.
     public static let countMax = 10_000
     public static let responseBytesMax = 32 << 20
-    /// The number of reads with a query that one response answers.
+    /// The number of reads with a query or a vector that one response answers.
     public static let searchesMax = 64
     /// 100 years.
     public static let ttlSecondsMax = 3_155_760_000
@@ -41,7 +45,9 @@ public struct StoredRecord: Hashable, Sendable {
     /// The value and the text are nil until `Database.loadContent(of:)` has read them.
     public var value: [UInt8]?
     public var text: String?
-    /// How well the text matches a query.
+    /// Nil unless they were asked for.
+    public var vectors: OwnVectors?
+    /// How well the text matches a query, or the cosine to its vector.
     public var score: Double?
 
     var contentBytes: Int { valueBytes + (textBytes ?? 0) }

@@ -31,7 +31,8 @@ extension StoreWorkload {
         let key = "k\(random.next(below: 4))"
         let content = RecordContent(
             Array("\(sequence)".utf8), text: random.next(below: 3) == 0 ? "lantern \(key)" : nil,
-            ttlNanoseconds: random.next(below: 3) == 0 ? 100 * Timestamp.nanosecondsPerSecond : nil)
+            ttlNanoseconds: random.next(below: 3) == 0 ? 100 * Timestamp.nanosecondsPerSecond : nil,
+            vectors: ownVectors())
         let version = random.next(below: 2) == 0 ? nil : 1 + recordVersion()
         let condition = RecordStep.Condition(version: version, skips: random.next(below: 2) == 0)
         return switch random.next(below: 12) {
@@ -43,6 +44,14 @@ extension StoreWorkload {
         case 9, 10: RecordStep(.pop(space))
         default: RecordStep(.deleteAll(RecordSelection(space, isPrefix: true, keyPrefix: "k")))
         }
+    }
+
+    /// Returns vectors for every third record. Some have a dimension that their space refuses.
+    private mutating func ownVectors() -> OwnVectors? {
+        guard random.next(below: 3) == 0 else { return nil }
+        let dimension = random.next(below: 8) == 0 ? 2 : 3
+        // A vector of zeros is invalid, and the record then has none.
+        return try? OwnVectors((0...random.next(below: 2)).map { _ in Array(floats().prefix(dimension)) })
     }
 
     /// Returns a guess at the version of a recent put. About one command in thirty puts a record.

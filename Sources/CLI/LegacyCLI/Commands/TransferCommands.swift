@@ -8,7 +8,7 @@ import Posix
 
 /// The commands that move memories in and out: `export`, `import` and `sync`.
 enum TransferCommands {
-    static let export = Subcommand("export", "Print all memories and links as JSON") { call in
+    static let export = Subcommand("export", "Print all memories, links and records as JSON") { call in
         guard call.host.isCalledAsAIMemory else { return try await call.store().printExport() }
         let export = try await call.store().get("/api/v1/export?records=false")
         let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }

@@ -6,19 +6,23 @@ enum RecordDescriptions {
     private static let version = Shape.count.described("Rises with every put in the store, and stays below 2^53.")
     private static let value = Shape.anything.described("Any JSON. It is returned as it was sent.")
     private static let bytes = Shape.text.described("Instead of value: any bytes, in base64.")
+    private static let vector = Shape.anything.described(
+        "Up to 4096 numbers: a list, or base64 of little-endian 32-bit floats.")
     private static let cursor = Shape.text.orNull.described("If not null, repeat the request with it and no offset.")
 
     static let record = Shape.object([
         "space": space, "key": .text, "value?": value, "bytes?": bytes, "text?": .text.orNull,
         "size?": .count.described("With values false: the size of the value in bytes."), "version": version,
         "created_at": .time, "updated_at": .time, "expires_at": .time.orNull, "ttl_secs": .number.orNull,
-        "score?": .number.described("With a query: how well the text matches, from 0 to 1."),
+        "score?": .number.described("With a query: how well the text matches, from 0 to 1. With a vector: the cosine."),
+        "vectors?": .list(.list(.number)).described("With with_vectors, if the record has any."),
     ]).named("Record")
 
     private static let step = Shape.object([
         "op": .choice(["put", "delete", "delete_prefix", "append", "pop", "check"]), "space?": space, "key?": .text,
         "prefix?": prefix, "key_prefix?": .text, "value?": value, "bytes?": bytes,
         "text?": .text.described("The text by which a query finds the record."), "ttl_secs?": .number,
+        "vector?": vector, "vectors?": .list(vector).described("Instead of vector. The nearest one gives the score."),
         "if_version?": version, "if_absent?": .flag,
         "or_skip?": .flag.described("Skip this step if its condition fails, instead of refusing the write."),
     ]).named("RecordStep")
@@ -35,6 +39,7 @@ enum RecordDescriptions {
         "cursor?": .text, "renew?": .flag.described("Restart the time to live of the returned records."),
         "values?": .flag.described("False omits value, bytes and text."),
         "query?": .text.described("Returns the records that have a text, best match first."),
+        "vector?": vector, "with_vectors?": .flag.described("Return the records' own vectors."),
     ]).named("RecordRead")
 
     private static let page = Shape.object([
@@ -55,7 +60,7 @@ enum RecordDescriptions {
                 ],
             ]),
         RouteDescription(
-            "POST /api/v2/read", "readRecords", "Read records by key, range, filter or query, all on one state",
+            "POST /api/v2/read", "readRecords", "Read records by key, range, filter, query or vector, all on one state",
             body: ["reads": .list(read)],
             responses: [200: ["results": .list(page)]]),
         RouteDescription(

@@ -22,6 +22,9 @@ enum ErasureRoutes {
     }
 
     private static func eraseRecords(_ call: RouteCall) async throws -> APIResponse {
+        guard try call.request.headers.existenceCondition() == nil else {
+            throw APIFailure.badRequest("an erasure of records takes no If-Match or If-None-Match; nothing was erased")
+        }
         let fields = try RecordRoutes.fields(call)
         try fields.refuseNull("key")
         try fields.allow(["space", "prefix", "key", "wait_ms"])

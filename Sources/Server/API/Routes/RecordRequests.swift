@@ -3,7 +3,7 @@ import Operations
 
 /// Decodes the steps and reads of the record routes.
 extension RecordFields {
-    private static let contentNames = ["value", "bytes", "text", "ttl_secs"]
+    private static let contentNames = ["value", "bytes", "text", "ttl_secs", "vector", "vectors"]
     private static let conditionNames = ["if_version", "if_absent", "or_skip"]
     /// The length of the keys that appends get.
     private static let appendedKey = String(repeating: "0", count: 20)
@@ -14,7 +14,8 @@ extension RecordFields {
         var valueBytes = 0
         let steps = try objects("steps").map { step throws(APIFailure) in try step.step(&valueBytes) }
         guard valueBytes <= RecordLimits.writeBytesMax else {
-            let problem = "have \(valueBytes) bytes of values; send at most \(RecordLimits.writeBytesMax) in one write"
+            let problem =
+                "have \(valueBytes) bytes of values and vectors; send at most \(RecordLimits.writeBytesMax) at once"
             throw failure("steps", problem, status: 413)
         }
         return steps
@@ -72,12 +73,13 @@ extension RecordFields {
         for (name, size, limit) in sizes where size > limit {
             throw failure(name, "must have at most \(limit) bytes, not \(size)", status: 413)
         }
-        valueBytes += value.count
+        let vectors = try vectors()
+        valueBytes += value.count + (vectors?.byteCount ?? 0)
         let secondsMax = RecordLimits.ttlSecondsMax
         let ttl = try optional("ttl_secs", "a number above 0 and at most \(secondsMax), which is 100 years") { value in
             value.doubleValue.flatMap { $0 > 0 && $0 <= Double(secondsMax) ? max(1, Int64(($0 * 1e9).rounded())) : nil }
         }
-        return RecordContent(value, isJSON: json != nil, text: text, ttlNanoseconds: ttl)
+        return RecordContent(value, isJSON: json != nil, text: text, ttlNanoseconds: ttl, vectors: vectors)
     }
 
     /// Decodes the body of a read.
@@ -90,13 +92,13 @@ extension RecordFields {
         try refuseNull("key")
         var query: RecordQuery
         if try text("key") != nil {
-            try allow(["space", "key", "cursor", "renew", "values"])
+            try allow(["space", "key", "cursor", "renew", "values", "with_vectors"])
             let (space, key) = try name()
             query = RecordQuery(RecordSelection(space), key: key)
         } else {
             try allow([
                 "space", "prefix", "key", "key_prefix", "key_from", "key_before", "order", "descending", "filter",
-                "query", "limit", "offset", "cursor", "renew", "values",
+                "query", "vector", "limit", "offset", "cursor", "renew", "values", "with_vectors",
             ])
             query = RecordQuery(try selection())
             let order = try optional("order", "key or version") { $0.stringValue.flatMap(RecordQuery.Order.init) }
@@ -106,23 +108,33 @@ extension RecordFields {
             query.limit = try count("limit") ?? query.limit
         }
         query.cursor = try cursor()
-        query.search = try search(from: query.cursor)
+        query.search = try search()
+        query.vector = try vectors()
+        if query.isRanked { try checkRanking(of: query) }
+        query.includesVectors = try flag("with_vectors") ?? false
         query.renews = try flag("renew") ?? false
         query.includesValues = try flag("values") ?? true
         return query
     }
 
-    private func search(from cursor: RecordCursor) throws(APIFailure) -> TextQuery? {
+    private func search() throws(APIFailure) -> TextQuery? {
         guard let query = try text("query") else { return nil }
         guard query.utf8.count <= RecordLimits.textBytesMax else {
             let problem = "must have at most \(RecordLimits.textBytesMax) bytes, not \(query.utf8.count)"
             throw failure("query", problem, status: 413)
         }
-        guard try text("order") == nil, try flag("descending") != true else {
-            throw failure("query", "returns the best match first; omit order and descending")
-        }
-        guard cursor.isOffset else { throw failure("cursor", "belongs to a read without a query; omit it") }
         return TextQuery(query)
+    }
+
+    private func checkRanking(of query: RecordQuery) throws(APIFailure) {
+        guard query.search == nil || query.vector == nil else {
+            throw failure("query", "and vector exclude each other; send one read for each")
+        }
+        let name = query.vector == nil ? "query" : "vector"
+        guard try text("order") == nil, !query.isDescending else {
+            throw failure(name, "returns the best match first; omit order and descending")
+        }
+        guard query.cursor.isOffset else { throw failure("cursor", "belongs to a read without a \(name); omit it") }
     }
 
     private func filter() throws(APIFailure) -> ValueFilter? {

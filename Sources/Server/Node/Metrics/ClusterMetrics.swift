@@ -46,6 +46,9 @@ enum ClusterMetrics {
             UInt64(pendingVectors))
         if let vectors {
             metric("vectors", "gauge", "Memories with a vector of this node's model.", UInt64(vectors.vectors))
+            metric(
+                "record_vectors_pending", "gauge", "Texts of records that are queued for a vector.",
+                UInt64(vectors.queuedRecords))
             metric("vectors_bytes", "gauge", "Memory used by the vectors and their graph index.", UInt64(vectors.bytes))
             metric("vectors_refused_total", "counter", "Vectors rejected by the index.", UInt64(vectors.refused))
             metric(

@@ -7,6 +7,7 @@ extension MemoryOperations {
         let command = ImportRecordsCommand(records, rule: rule)
         if let reason = caller.permit.flatMap(command.denialReason) { throw OperationError(.denied(by: reason)) }
         try await requireLevel(FeatureLevel.records, for: "importing records", caller)
+        try await requireLevel(Command.importRecords(command).featureLevel, for: "importing vectors", caller)
         // The other rows of the request are a second command, which uses the idempotency key itself.
         var own = caller
         own.idempotency = caller.idempotency.map {

@@ -12,6 +12,7 @@ extension MemoryOperations {
         // Apply checks this too, but not for a retry, whose stored outcome may belong to another key of the agent.
         if let reason = caller.permit.flatMap(command.denialReason) { throw OperationError(.denied(by: reason)) }
         try await requireLevel(FeatureLevel.records, for: "writing records", caller)
+        try await requireLevel(Command.writeRecords(command).featureLevel, for: "storing vectors", caller)
         let committed = try await submit(.writeRecords(command), caller, at: synchronizedNow())
         guard case .recordsWritten(let results) = committed.outcome else { throw refusal(committed) }
         return committed.with(results)
@@ -27,6 +28,9 @@ extension MemoryOperations {
             guard let reason = caller.permit?.denialReason(for: .read, in: query.selection) else { continue }
             throw OperationError(.denied(by: reason))
         }
+        if queries.contains(where: { $0.vector != nil }) {
+            try await requireLevel(FeatureLevel.externalVectors, for: "searching by a vector", caller)
+        }
         try await requireLevel(FeatureLevel.records, for: "reading records", caller)
         let isBrief = queries.count <= Self.briefReadsMax && queries.allSatisfy { $0.key != nil }
         let found: Stamped<[RecordPage<StoredRecord>]>
@@ -36,6 +40,14 @@ extension MemoryOperations {
             found = try await query("records", caller, isBrief: isBrief) { (reader, now) throws(StoreError) in
                 try reader.records(queries, at: now.nanoseconds)
             }
+        }
+        for (index, page) in found.value.enumerated() {
+            guard let mismatch = page.mismatch, let vector = queries[index].vector else { continue }
+            throw OperationError(
+                .invalid(
+                    "reads[\(index)].vector has \(vector.dimension) numbers, but the vectors in the space "
+                        + "'\(Validation.shortened(mismatch.space.namespace))' have \(mismatch.dimension); "
+                        + "use the model that made those, or select other spaces"))
         }
         let renewed = zip(queries, found.value).filter(\.0.renews).flatMap(\.1.items)
         try renewals.add(renewed.filter { $0.ttlNanoseconds != nil }.map(\.version))
@@ -55,5 +67,17 @@ extension MemoryOperations {
     /// Returns this node's number and size of records, or nil if it cannot be read.
     public func recordTotals(_ caller: Caller) async -> RecordTotals? {
         await readIfPossible("record totals", caller) { (reader) throws(StoreError) in try reader.recordTotals() }
+    }
+}
+
+extension OperationError.Reason {
+    /// Words `Refusal.otherDimension`.
+    static func otherDimension(_ detail: String) -> Self {
+        let numbers = detail.split(separator: " ")
+        guard numbers.count == 3 else { return .failed("the refusal of a vector is malformed: \(detail)") }
+        return .invalid(
+            "the vector at index \(numbers[0]) of this request has \(numbers[1]) numbers, but the vectors in its space "
+                + "have \(numbers[2]), so nothing was written; use the model that made those, delete them, "
+                + "or use another space")
     }
 }

@@ -10,6 +10,9 @@ public struct ImportRecordsCommand: CommandDefinition {
         self.rule = rule
     }
 
+    var requiredLevel: UInt16 { hasVectors ? FeatureLevel.externalVectors : Self.featureLevel }
+    private var hasVectors: Bool { records.contains { $0.vectors != nil } }
+
     func write(to writer: inout ByteWriter) {
         writer.bodies(records)
         writer.byte(rule.rawValue)
@@ -29,13 +32,21 @@ public struct ImportRecordsCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         var report = MergeReport()
         var writer = try RecordWriter(context)
-        for record in records {
+        var refusal: Outcome?
+        if hasVectors { try context.database.statement("SAVEPOINT records").run() }
+        for (position, record) in records.enumerated() {
             let row = try writer.row(record.space, record.key)
             let count = try count(for: record, over: row.flatMap { $0.isLive ? $0.record : nil }, writer)
             report[keyPath: count] += 1
             guard count == \.created || count == \.replaced else { continue }
+            refusal = try context.dimensionRefusal(
+                of: record.content, in: record.space, over: row?.record, position: position)
+            guard refusal == nil else { break }
             _ = try writer.put(record.space, record.key, record.content, over: row, withTimesOf: record)
         }
+        if refusal != nil { try context.database.statement("ROLLBACK TO records").run() }
+        if hasVectors { try context.database.statement("RELEASE records").run() }
+        if let refusal { return refusal }
         try writer.finish()
         return .merged(report)
     }
@@ -46,7 +57,9 @@ public struct ImportRecordsCommand: CommandDefinition {
     ) throws(StoreError) -> WritableKeyPath<MergeReport, Int> {
         if let expiry = record.expiresNanoseconds, expiry <= writer.context.entryTime { return \.skipped }
         guard let existing else { return \.created }
-        let (old, new) = (try writer.withContent(existing).content, record.content)
+        var old = try writer.withContent(existing).content
+        old.vectors = try writer.context.database.ownVectors(existing.version)
+        let new = record.content
         // Strings are also equal if they differ only in their Unicode form.
         if old == new, old.text.hasSameBytes(as: new.text) {
             // A renewal, or a put of the same content, postpones the expiry.

@@ -8,6 +8,8 @@ public struct WriteRecordsCommand: CommandDefinition {
     public var steps: [RecordStep]
     public init(_ steps: [RecordStep]) { self.steps = steps }
 
+    var requiredLevel: UInt16 { steps.contains(where: \.hasVectors) ? FeatureLevel.externalVectors : Self.featureLevel }
+
     func write(to writer: inout ByteWriter) { writer.bodies(steps) }
     init(from reader: inout ByteReader) throws(CodecError) {
         steps = try reader.bodies("steps", countMax: RecordLimits.countMax, as: RecordStep.self)
@@ -40,7 +42,7 @@ public struct WriteRecordsCommand: CommandDefinition {
 
 extension RecordStep {
     fileprivate var canRefuse: Bool {
-        if case .pop = action { true } else { condition?.skips == false }
+        if case .pop = action { true } else { condition?.skips == false || hasVectors }
     }
 }
 
@@ -75,8 +77,16 @@ private struct StepRunner {
         }
         switch step.action {
         case .put(let space, let key, let content):
+            if let refusal = try context.dimensionRefusal(
+                of: content, in: space, over: current, position: results.count)
+            {
+                return refusal
+            }
             results.append(.put(version: try writer.put(space, key, content, over: row)))
         case .append(let space, let content):
+            if let refusal = try context.dimensionRefusal(of: content, in: space, over: nil, position: results.count) {
+                return refusal
+            }
             let key = try writer.nextAppendedKey(in: space)
             results.append(.appended(key: key, version: try writer.put(space, key, content, over: nil)))
         case .delete:
