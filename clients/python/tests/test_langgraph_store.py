@@ -103,3 +103,41 @@ def test_values_are_whole_and_mistakes_write_nothing(store):
     with pytest.raises(ValueError, match=r"\$near"):
         store.batch([PutOp(("u",), "k", None), SearchOp((), {"n": {"$near": 1}})])
     assert store.get(("u",), "k")
+
+
+def letters(texts):
+    return [[text.count(letter) for letter in "abc"] for text in texts]
+
+
+async def letters_later(texts):
+    return letters(texts)
+
+
+@pytest.mark.parametrize("fields", [None, ["title", "parts[*].text"]])
+def test_own_embeddings_give_the_scores_of_the_store_in_memory(client, name, fields):
+    def text():
+        return "".join(letter * chance.randint(1, 99) for letter in "abc")
+
+    chance, index = random.Random(1), {"embed": letters, "dims": 3, "fields": fields}
+    store, model = Store(client, index=index, root=name), InMemoryStore(index=index)
+    later = Store(client, index={**index, "embed": letters_later}, root=name)
+    values = [{"n": n, "title": text(), "parts": [{"text": text()} for _ in range(n % 3)]} for n in range(20)]
+    puts = [
+        PutOp(("u", str(n % 2)), str(n), value, ["title"] if n % 5 == 0 else None) for n, value in enumerate(values)
+    ]
+    model.batch(puts)
+    store.batch(puts[:10])
+    asyncio.run(later.abatch(puts[10:]))
+    store.put(("u",), "hidden", {"n": 9, "title": "abc"}, index=False)
+    store.put(("u",), "zeros", {"n": 9, "title": "xyz"}, index=["title"])
+    for op in [SearchOp(("u",), {"n": {"$gt": 4}}, 99, 2, "aab"), SearchOp(("u", "1"), None, 3, 0, "c")]:
+        [expected] = model.batch([op])
+        for [hits] in (store.batch([op]), asyncio.run(later.abatch([op]))):
+            assert [hit.key for hit in hits] == [hit.key for hit in expected]
+            assert [hit.score for hit in hits] == pytest.approx([hit.score for hit in expected])
+
+
+def test_an_embedder_of_another_dimension_writes_nothing(client, name):
+    with pytest.raises(ValueError, match=r"is 4, but .* 3 numbers"):
+        Store(client, index={"embed": letters, "dims": 4}, root=name).put(("u",), "k", {"a": 1})
+    assert Store(client, root=name).get(("u",), "k") is None

@@ -56,3 +56,14 @@ def test_reads_follow_cursors(client: Client, name: str, monkeypatch: pytest.Mon
     spaces = client.records.spaces(prefix=[name, None], offset=1, limit=5)
     assert [space.labels[1] for space in spaces] == list("12345")
     assert client.records.spaces(prefix=name, depth=1, counts=True) == [Space((name,), 7)]
+
+
+def test_vectors_are_found_by_cosine_and_returned_on_request(client, name):
+    client.records.put(name, "one", 1, vector=(3, 4))
+    key = client.records.append(name, 2, vectors=[[0.1, 0], [0, 1]])
+    hits = client.records.find(name, vector=[2, 0])
+    assert [(hit.key, hit.score, hit.vectors) for hit in hits] == [(key, 1, None), ("one", 0.6, None)]
+    assert client.records.get(name, key, with_vectors=True).vectors == [[0.1, 0], [0, 1]]
+    for vector, message in [([1, float("nan")], "nan at index 1"), ([1e39, 1], "32-bit"), ([[1, 2]], "flat list")]:
+        with pytest.raises(ValueError, match=message):
+            client.records.put(name, "bad", 1, vector=vector)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from ._client import AsyncClient
 from ._errors import Refused
-from ._records import Step
+from ._records import Step, StepResult
 
 _TOO_LARGE = 413
 _STEPS_MAX = 10_000
@@ -21,14 +21,13 @@ def name_of(label: str) -> str:
     return label.removeprefix("~")
 
 
-async def write_all(client: AsyncClient, steps: Sequence[Step]) -> None:
+async def write_all(client: AsyncClient, steps: Sequence[Step]) -> list[StepResult]:
     """Runs the steps in order: in one atomic write if they fit into one, and otherwise in several."""
     if len(steps) <= _STEPS_MAX:
         try:
-            await client.records.write(steps)
-            return
+            return await client.records.write(steps)
         except Refused as error:
             if error.status != _TOO_LARGE or len(steps) == 1:
                 raise
-    await write_all(client, steps[: len(steps) // 2])
-    await write_all(client, steps[len(steps) // 2 :])
+    middle = len(steps) // 2
+    return await write_all(client, steps[:middle]) + await write_all(client, steps[middle:])

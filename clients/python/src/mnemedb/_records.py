@@ -1,7 +1,8 @@
 """Records: values under exact names, written atomically and returned as they were sent."""
 
 import base64
-from collections.abc import Iterable, Mapping, Sequence
+import struct
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
 from typing import Any, Literal
@@ -12,6 +13,9 @@ from ._values import Page, given, optional_time, parse_time, text_list
 
 Labels = str | Sequence[str]
 """The labels of a space. A single text is one label, even if it contains a slash."""
+
+Vector = Collection[float]
+"""Up to 4,096 numbers, such as a list or a NumPy array. They are stored as 32-bit floats."""
 
 # The most reads in a request, and the most records in a response.
 _BATCH_MAX = 10_000
@@ -31,9 +35,11 @@ class Record:
     ttl_secs: float | None = None
     text: str | None = None
     score: float | None = None
-    """Set by a read with a `query`."""
+    """Set by a read with a `query`, or with a `vector`, when it is the cosine."""
     size: int | None = None
     """The bytes of the value. Set by a read with `values=False`."""
+    vectors: list[list[float]] | None = None
+    """Set by a read with `with_vectors=True`, if the record has any."""
 
 
 @dataclass(frozen=True)
@@ -66,13 +72,18 @@ class _Conditional:
 
 @dataclass(frozen=True)
 class Put(_Conditional):
-    """Stores `bytes` or a JSON value. A query finds it by `text`. Without `ttl_secs` it never expires."""
+    """Stores `bytes` or a JSON value. Without `ttl_secs` it never expires.
+
+    A query finds it by `text`, and a vector by its `vector` or the nearest of its `vectors`.
+    """
 
     space: Labels
     key: str
     value: Any
     _: KW_ONLY
     text: str | None = None
+    vector: Vector | None = None
+    vectors: Iterable[Vector] | None = None
     ttl_secs: float | None = None
 
 
@@ -102,6 +113,8 @@ class Append:
     value: Any
     _: KW_ONLY
     text: str | None = None
+    vector: Vector | None = None
+    vectors: Iterable[Vector] | None = None
     ttl_secs: float | None = None
 
 
@@ -131,6 +144,7 @@ class Get:
     key: str
     _: KW_ONLY
     renew: bool = False
+    with_vectors: bool = False
 
 
 @dataclass(frozen=True)
@@ -147,11 +161,13 @@ class Find:
     descending: bool = False
     filter: Mapping[str, Any] | None = None
     query: str | None = None
+    vector: Vector | None = None
     limit: int | None = None
     offset: int | None = None
     cursor: str | None = None
     renew: bool = False
     values: bool = True
+    with_vectors: bool = False
 
 
 Step = Put | Delete | DeletePrefix | Append | Pop | Check
@@ -166,12 +182,25 @@ _OPERATIONS = {
 }
 
 
+def _packed(vector: Vector) -> str:
+    """Returns a vector in base64, which is a quarter of the size of its numbers and much faster to write and read."""
+    try:
+        numbers = list(vector)
+        return base64.b64encode(struct.pack(f"<{len(numbers)}f", *numbers)).decode()
+    except (TypeError, OverflowError, struct.error) as error:
+        raise ValueError(f"a vector must be a flat list of numbers that fit a 32-bit float: {error}") from None
+
+
 def _fields(operation: Step | Get | Find) -> dict[str, Any]:
     """Returns the JSON object of a step or a read, without the fields that have their default."""
     fields: dict[str, Any] = {}
     for name, value in vars(operation).items():
         if name == "value" and isinstance(value, bytes | bytearray | memoryview):
             fields["bytes"] = base64.b64encode(value).decode()
+        elif name == "vector" and value is not None:
+            fields[name] = _packed(value)
+        elif name == "vectors" and value is not None:
+            fields[name] = [_packed(vector) for vector in value]
         elif name == "value" or value is not getattr(type(operation), name, None):
             fields[name] = text_list(value) if name in ("space", "prefix") else value
     return fields
@@ -192,7 +221,7 @@ def _record(fields: Mapping[str, Any]) -> Record:
         parse_time(fields["created_at"]),
         parse_time(fields["updated_at"]),
         optional_time(fields.get("expires_at")),
-        **{name: fields.get(name) for name in ("ttl_secs", "text", "score", "size")},
+        **{name: fields.get(name) for name in ("ttl_secs", "text", "score", "size", "vectors")},
     )
 
 
@@ -269,9 +298,9 @@ class AsyncRecords:
             start = {"cursor": page["cursor"]}
         return spaces
 
-    async def get(self, space: Labels, key: str, *, renew: bool = False) -> Record | None:
+    async def get(self, space: Labels, key: str, *, renew: bool = False, with_vectors: bool = False) -> Record | None:
         """Returns a record, or None if there is none."""
-        [page] = await self.read([Get(space, key, renew=renew)])
+        [page] = await self.read([Get(space, key, renew=renew, with_vectors=with_vectors)])
         return page[0] if page else None
 
     async def find(
@@ -286,17 +315,19 @@ class AsyncRecords:
         descending: bool = False,
         filter: Mapping[str, Any] | None = None,
         query: str | None = None,
+        vector: Vector | None = None,
         limit: int | None = None,
         offset: int | None = None,
         cursor: str | None = None,
         renew: bool = False,
         values: bool = True,
+        with_vectors: bool = False,
     ) -> Page[Record]:
         """Returns the records of one `Find`."""
         read = Find(
             space, prefix=prefix, key_prefix=key_prefix, key_from=key_from, key_before=key_before, order=order,
             descending=descending, filter=filter, query=query, limit=limit, offset=offset, cursor=cursor, renew=renew,
-            values=values,
+            values=values, vector=vector, with_vectors=with_vectors,
         )  # fmt: skip
         return (await self.read([read]))[0]
 
@@ -307,13 +338,25 @@ class AsyncRecords:
         value: Any,
         *,
         text: str | None = None,
+        vector: Vector | None = None,
+        vectors: Iterable[Vector] | None = None,
         ttl_secs: float | None = None,
         if_version: int | None = None,
         if_absent: bool = False,
         idempotency_key: str | None = None,
     ) -> int:
         """Runs one `Put`, and returns the new version."""
-        step = Put(space, key, value, text=text, ttl_secs=ttl_secs, if_version=if_version, if_absent=if_absent)
+        step = Put(
+            space,
+            key,
+            value,
+            text=text,
+            vector=vector,
+            vectors=vectors,
+            ttl_secs=ttl_secs,
+            if_version=if_version,
+            if_absent=if_absent,
+        )
         [result] = await self.write([step], idempotency_key=idempotency_key)
         assert result.version is not None
         return result.version
@@ -331,11 +374,13 @@ class AsyncRecords:
         value: Any,
         *,
         text: str | None = None,
+        vector: Vector | None = None,
+        vectors: Iterable[Vector] | None = None,
         ttl_secs: float | None = None,
         idempotency_key: str | None = None,
     ) -> str:
         """Runs one `Append`, and returns the new key."""
-        step = Append(space, value, text=text, ttl_secs=ttl_secs)
+        step = Append(space, value, text=text, vector=vector, vectors=vectors, ttl_secs=ttl_secs)
         [result] = await self.write([step], idempotency_key=idempotency_key)
         assert result.key is not None
         return result.key

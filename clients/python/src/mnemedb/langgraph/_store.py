@@ -1,13 +1,14 @@
 """LangGraph's long-term store. An item is a record, and its namespace is the record's space below a root."""
 
+import asyncio
 import dataclasses
 import datetime
 import enum
 import math
 import uuid
 import warnings
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from langgraph.store.base import (
     BaseStore,
@@ -23,16 +24,23 @@ from langgraph.store.base import (
     TTLConfig,
     validate_op_namespace,
 )
-from langgraph.store.base.embed import get_text_at_path
+from langgraph.store.base.embed import ensure_embeddings, get_text_at_path
 
 from .._adapters import write_all
 from .._client import AsyncClient, Target, client_for
-from .._records import Delete, Find, Get, Labels, Put, Record
+from .._records import Delete, Find, Get, Labels, Put, Record, Vector
 from .._values import text_list
 
 _TEXT_BYTES_MAX = 1 << 20
 _WHOLE_VALUE = "$"
 _BEYOND_FLOATS = 10**400
+
+
+class _Vectors(NamedTuple):
+    """The embeddings that a batch needs, by text. Some models embed a query differently from a document."""
+
+    of_texts: dict[str, Vector]
+    of_queries: dict[str, Vector]
 
 
 def _plain(value: Any) -> Any:
@@ -108,12 +116,17 @@ def _pattern(paths: list[tuple[str, ...]]) -> list[str | None] | None:
     return None if any(len(labels) > 1 for labels in columns) else [min(labels, default=None) for labels in columns]
 
 
+def _query(op: Op) -> str | None:
+    return op.query if isinstance(op, SearchOp) and op.query and op.query.strip() else None
+
+
 class Store(BaseStore):
-    """A LangGraph store that searches by words and meaning, without an embedding service.
+    """A LangGraph store. It searches by words and meaning without an embedding service, or by your embeddings.
 
     Args:
         url: The addresses of a cluster, a directory, or a client.
         index: `{"fields": [...]}` names the paths that a query searches. The default is the whole value.
+            With `"embed"`, each text at those paths gets a vector of `"dims"` numbers, and the best one is the score.
         ttl: The default lifetime in minutes, and whether a read renews it.
         root: The labels above the namespaces. Stores with different roots are separate.
     """
@@ -128,22 +141,67 @@ class Store(BaseStore):
         ttl: TTLConfig | None = None,
         root: Labels = ("langgraph", "store"),
     ) -> None:
-        if index and index.get("embed"):
-            warnings.warn("index['embed'] is not used, because Mneme embeds texts with its own model", stacklevel=2)
+        self.index_config: dict[str, Any] = dict(index or {})
+        embed = self.index_config.get("embed")
+        self.embeddings = None if embed is None else ensure_embeddings(embed)
         self.ttl_config = ttl
         self._client = client_for(url)
         self._root = tuple(text_list(root) or ())
-        self._paths = (index.get("fields") if index else None) or [_WHOLE_VALUE]
+        # LangGraph's SQLite store calls the paths `text_fields`.
+        paths = self.index_config.get("fields") or self.index_config.get("text_fields")
+        self._paths = text_list(paths) or [_WHOLE_VALUE]
 
     def batch(self, ops: Iterable[Op]) -> list[Result]:
         """Runs the reads, and then all writes together."""
-        return self._client.run(self._batch, list(ops))
+        ops = list(ops)
+        texts, queries = self._to_embed(ops)
+        vectors = _Vectors({}, {})
+        if self.embeddings is not None:
+            vectors = _Vectors(
+                self._by_text(texts, self.embeddings.embed_documents(texts) if texts else []),
+                self._by_text(queries, [self.embeddings.embed_query(query) for query in queries]),
+            )
+        return self._client.run(self._batch, ops, vectors)
 
     async def abatch(self, ops: Iterable[Op]) -> list[Result]:
         """Runs the reads, and then all writes together."""
-        return await self._batch(self._client.aio, list(ops))
+        ops = list(ops)
+        texts, queries = self._to_embed(ops)
+        vectors = _Vectors({}, {})
+        if self.embeddings is not None:
+            vectors = _Vectors(
+                self._by_text(texts, await self.embeddings.aembed_documents(texts) if texts else []),
+                self._by_text(queries, await asyncio.gather(*map(self.embeddings.aembed_query, queries))),
+            )
+        return await self._batch(self._client.aio, ops, vectors)
 
-    async def _batch(self, client: AsyncClient, ops: list[Op]) -> list[Result]:
+    def _indexed_paths(self, op: PutOp) -> list[str]:
+        return self._paths if op.index is None else op.index or []
+
+    def _embedded_texts(self, op: Op) -> list[str]:
+        """Returns the texts that LangGraph's own stores embed for a put, except empty ones, which services refuse."""
+        if self.embeddings is None or not isinstance(op, PutOp) or op.value is None:
+            return []
+        value = _plain(op.value)
+        texts = (text for path in self._indexed_paths(op) for text in get_text_at_path(value, path))
+        return list(dict.fromkeys(filter(None, texts)))
+
+    def _to_embed(self, ops: list[Op]) -> tuple[list[str], list[str]]:
+        """Returns the distinct texts and queries of a batch."""
+        texts = dict.fromkeys(text for op in ops for text in self._embedded_texts(op))
+        return list(texts), list(dict.fromkeys(filter(None, map(_query, ops))))
+
+    def _by_text(self, texts: list[str], vectors: Sequence[Vector]) -> dict[str, Vector]:
+        if len(vectors) != len(texts):
+            raise ValueError(
+                f"index['embed'] must return one vector for each text, not {len(vectors)} for {len(texts)}"
+            )
+        dims = self.index_config.get("dims")
+        if dims and (others := {len(vector) for vector in vectors} - {dims}):
+            raise ValueError(f"index['dims'] is {dims}, but index['embed'] returned a vector of {min(others)} numbers")
+        return dict(zip(texts, vectors, strict=True))
+
+    async def _batch(self, client: AsyncClient, ops: list[Op], vectors: _Vectors) -> list[Result]:
         results: list[Result] = [None] * len(ops)
         reads: dict[int, Get | Find] = {}
         steps: list[Put | Delete] = []
@@ -154,11 +212,11 @@ class Store(BaseStore):
             elif isinstance(op, SearchOp) and op.limit == 0:
                 results[position] = []
             elif isinstance(op, SearchOp):
-                reads[position] = self._find(op)
+                reads[position] = self._find(op, vectors)
             elif isinstance(op, ListNamespacesOp):
                 results[position] = await self._namespaces(client, op)
             elif isinstance(op, PutOp):
-                steps.append(self._step(op))
+                steps.append(self._step(op, vectors))
             else:
                 raise ValueError(f"{type(op).__name__} is not an operation of a LangGraph store")
         for (position, read), page in zip(reads.items(), await client.records.read(reads.values()), strict=True):
@@ -178,20 +236,24 @@ class Store(BaseStore):
             "updated_at": record.updated_at,
         }
 
-    def _step(self, op: PutOp) -> Put | Delete:
+    def _step(self, op: PutOp, vectors: _Vectors) -> Put | Delete:
         space = (*self._root, *op.namespace)
         if op.value is None or (op.ttl is not None and op.ttl <= 0):
             return Delete(space, op.key)
-        value = _plain(op.value)
-        paths = self._paths if op.index is None else op.index or []
-        return Put(space, op.key, value, text=_text(value, paths), ttl_secs=None if op.ttl is None else op.ttl * 60)
+        value, ttl_secs = _plain(op.value), None if op.ttl is None else op.ttl * 60
+        if self.embeddings is None:
+            return Put(space, op.key, value, text=_text(value, self._indexed_paths(op)), ttl_secs=ttl_secs)
+        # LangGraph's own stores accept a vector of zeros, which resembles nothing.
+        own = [vectors.of_texts[text] for text in self._embedded_texts(op) if any(vectors.of_texts[text])]
+        return Put(space, op.key, value, vectors=own or None, ttl_secs=ttl_secs)
 
-    def _find(self, op: SearchOp) -> Find:
-        query = op.query if op.query and op.query.strip() else None
+    def _find(self, op: SearchOp, vectors: _Vectors) -> Find:
+        query = _query(op)
         return Find(
             prefix=(*self._root, *op.namespace_prefix),
             filter=_filter(op.filter),
-            query=query,
+            query=query if self.embeddings is None else None,
+            vector=vectors.of_queries.get(query or ""),
             order=None if query else "version",
             descending=not query,
             limit=op.limit,
