@@ -88,11 +88,14 @@ import Testing
         #expect((1..<4).map { _ in queue.take()?.job } == [3, 2, 1])
     }
 
-    @Test func `a small read overtakes a burst of others, even on a connection that has read large pages`() {
+    @Test(arguments: [nil, Duration.milliseconds(3)])
+    func `a small read overtakes a burst of others, even on a connection that has read large pages`(lastCost: Duration?)
+    {
         var queue = FairQueue<UInt64>(longSlots: 2)
         var small = ReadContext(client: FakeClient(99), name: "list")
         queue.record(cost: .milliseconds(30), of: small)
         small.isSmall = true
+        if let lastCost { queue.record(cost: lastCost, of: small) }
         for number in UInt64(0)..<70 { queue.add(number, ReadContext(client: FakeClient(number), name: "list")) }
         queue.add(99, small)
         let first = (0..<2).compactMap { _ in queue.take() }

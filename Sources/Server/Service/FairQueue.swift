@@ -12,6 +12,10 @@ struct FairQueue<Job> {
         var isCostKnown: Bool
         var isLong: Bool
 
+        /// The cost by which reads are ordered. A small read goes ahead of reads of unknown cost even if it was slow
+        /// last time, because a burst of those can take far longer than assumed.
+        var order: (Duration, Duration) { (context.isSmall ? min(cost, FairQueue.smallCost) : cost, cost) }
+
         /// The CPU time after which a short read is reclassified as long. A read of unknown cost gets a small slice,
         /// because many can arrive at once. A read that was short last time gets a larger one, in case its pages are no
         /// longer cached.
@@ -24,7 +28,7 @@ struct FairQueue<Job> {
         private var credit = Duration.zero
 
         mutating func take() -> Entry? {
-            guard let cheapest = entries.indices.min(by: { entries[$0].cost < entries[$1].cost }) else { return nil }
+            guard let cheapest = entries.indices.min(by: { entries[$0].order < entries[$1].order }) else { return nil }
             let overtakes = cheapest > 0 && (credit > .zero || entries[cheapest].context.isEncoding)
             let entry = entries.remove(at: overtakes ? cheapest : 0)
             if !entry.context.isEncoding { credit = overtakes ? credit - entry.cost : min(credit, .zero) + entry.cost }
@@ -41,7 +45,7 @@ struct FairQueue<Job> {
     static var shortCostMax: Duration { .milliseconds(10) }
     /// The assumed cost of a client's first read of each kind (`ReadContext.name`).
     static var unknownCost: Duration { .milliseconds(1) }
-    private static var unknownSmallCost: Duration { .microseconds(500) }
+    private static var smallCost: Duration { .microseconds(500) }
     /// The nominal cost of encoding a response. Encoding frees memory, so it runs before all reads except those known
     /// to be tiny, which use little memory.
     private static var encodingCost: Duration { .microseconds(900) }
@@ -65,8 +69,7 @@ struct FairQueue<Job> {
     ///   preempted again.
     mutating func add(_ job: Job, _ context: ReadContext, isLong: Bool = false) {
         let known = costKey(context).flatMap { costs[$0] }
-        let assumed = context.isSmall ? Self.unknownSmallCost : Self.unknownCost
-        var cost = context.isEncoding ? Self.encodingCost : known ?? assumed
+        var cost = context.isEncoding ? Self.encodingCost : known ?? Self.unknownCost
         if isLong { cost = known ?? longCosts[context.name] ?? Self.unknownLongCost }
         let entry = Entry(
             job: job, context: context, cost: cost, isCostKnown: known != nil || context.isEncoding,

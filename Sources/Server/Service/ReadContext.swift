@@ -21,7 +21,7 @@ public struct ReadContext: Sendable {
     /// Whether the job encodes already loaded rows into a response. That frees their memory, so it runs before all but
     /// tiny reads.
     public var isEncoding = false
-    /// Whether the read asks for few rows. Until its cost is known, it is expected to be cheaper than other reads.
+    /// Whether the read asks for few rows. It goes ahead of all but tiny reads.
     public var isSmall = false
     /// Whether the read may omit writes whose SQLite transaction is still open, instead of forcing their commit. It
     /// still sees everything that any earlier read saw.
