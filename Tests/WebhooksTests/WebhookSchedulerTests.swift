@@ -83,6 +83,14 @@ import Testing
         #expect(served.sorted() == names.sorted())
     }
 
+    @Test("one page serves the subscriptions at all positions that it covers, each from its own")
+    func sharedPage() {
+        var queue = Self.queue(["a", "b", "c"], cursors: ["a": 0, "b": 3, "c": 9])
+        queue.fill(0, Self.page([("a", 1), ("b", 3), ("c", 1)]))
+        #expect(queue.next(nowNanoseconds: 0).map(\.item.delivery.number) == [1, 4])
+        #expect(["a", "b", "c"].map { queue.queues[$0]?.position } == [5, 5, 9])
+    }
+
     @Test("subscriptions take turns")
     func turns() {
         let names = (0..<50).map { "s\($0)" }

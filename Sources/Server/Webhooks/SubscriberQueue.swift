@@ -72,15 +72,15 @@ struct SubscriberQueue: Sendable {
 
     // MARK: Input
 
-    /// - Parameter page: The page of the change stream that follows `position`.
+    /// - Parameter page: A page of the change stream that starts at or before `position`.
     mutating func enqueue(_ page: ChangePage) {
-        if let removed = page.removedThrough {
+        if let removed = page.removedThrough, removed > position {
             uncommitted.deadLetters.append(
                 DeadLetter(
                     change: removed, kind: ChangeKind.stored.name, id: "",
                     reason: "earlier events were removed from the change stream before they could be delivered"))
         }
-        for change in page.changes {
+        for change in page.changes where change.number > position {
             position = change.number
             guard
                 subscription.wants(

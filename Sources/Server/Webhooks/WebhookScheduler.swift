@@ -10,8 +10,8 @@ struct WebhookScheduler: Sendable {
     /// The maximum number of deliveries in flight, in total and to subscribers whose last attempt failed.
     static let runningMax = 32
     static let failingRunningMax = 24
-    /// The maximum number of stream reads per poll, and of events per read. Subscriptions at the same position share
-    /// one read.
+    /// The maximum number of stream reads per poll, and of events per read. A read serves every subscription whose
+    /// position it covers.
     static let scansMax = 32
     static let scanMax = 256
 
@@ -81,9 +81,12 @@ struct WebhookScheduler: Sendable {
         for (id, changes) in try reader.webhookEventsToRetry(limit: Self.scanMax) {
             queues[id]?.enqueue(redeliveries: changes)
         }
-        for position in scanPositions {
+        var covered: [Range<Int64>] = []
+        for position in scanPositions where covered.count < Self.scansMax {
+            guard !covered.contains(where: { $0.contains(position) }) else { continue }
             let page = try reader.changes(after: position, limit: Self.scanMax, onlyAnnounced: true)
             enqueue(page, after: position)
+            covered.append(position..<max(position, page.end))
         }
         reexamineAll()
     }
@@ -106,7 +109,7 @@ struct WebhookScheduler: Sendable {
         for queue in queues.values where queue.hasCapacity {
             needs[queue.position] = min(needs[queue.position] ?? .max, queue.waiting.count)
         }
-        return needs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.prefix(Self.scansMax).map(\.key)
+        return needs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.map(\.key)
     }
 
     mutating func fill(_ position: Int64, _ page: ChangePage) {
@@ -121,7 +124,9 @@ struct WebhookScheduler: Sendable {
     }
 
     private mutating func enqueue(_ page: ChangePage, after position: Int64) {
-        for (id, queue) in queues where queue.hasCapacity && queue.position == position { queues[id]?.enqueue(page) }
+        let positions = position...max(position, page.end)
+        let ids = queues.compactMap { $1.hasCapacity && positions.contains($1.position) ? $0 : nil }
+        for id in ids { queues[id]?.enqueue(page) }
     }
 
     // MARK: Delivery
