@@ -82,7 +82,7 @@ struct Route: Sendable {
             ModelRoutes.all,
             MembershipRoutes.all,
             BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, HistoryRoutes.all,
-            WatchRoutes.all, RecordRoutes.all,
+            WatchRoutes.all, FeedRoutes.all, RecordRoutes.all,
             ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
             OpenAPIDocument.routes,
         ].joined())

@@ -15,9 +15,6 @@ extension ChangeScan {
 }
 
 extension Change {
-    /// Returns the highest number that a change of the entry at `index` can have.
-    public static func lastNumber(atIndex index: UInt64) -> Int64 { number(index: index + 1) - 1 }
-
     /// The namespace that the change moved a memory out of, if any.
     public var previousNamespace: String? {
         kind == .stored && otherPlace?.namespace != namespace ? otherPlace?.namespace : nil

@@ -34,6 +34,9 @@ public enum ChangeKind: UInt8, Sendable, CaseIterable {
     /// A record was put, or was removed by a deletion or after it expired. See `Change.record`.
     case recordPut = 19
     case recordDeleted = 20
+    /// A recall raised a memory's priority, or extended a life that the feed may have reported as ended. The change has
+    /// no place, and only the feed reads it.
+    case recalled = 21
 
     public var name: String { "\(self)" }
 }
@@ -111,6 +114,9 @@ public struct Change: Hashable, Sendable {
     public static func number(index: UInt64, sequence: Int64 = 0) -> Int64 {
         Int64(truncatingIfNeeded: index) << sequenceBits | sequence
     }
+
+    /// Returns the highest number that a change of the entry at `index` can have.
+    public static func lastNumber(atIndex index: UInt64) -> Int64 { number(index: index + 1) - 1 }
 
     /// Index of the entry that made the change.
     public static func index(ofNumber number: Int64) -> UInt64 { UInt64(bitPattern: number >> sequenceBits) }

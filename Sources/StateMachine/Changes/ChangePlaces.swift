@@ -86,7 +86,7 @@ extension Database {
         case .standardSet, .standardCleared:
             change.place = Change.Place(namespace: change.id)
             change.otherPlace = try titleAndPlace(of: change.other ?? "")?.place
-        case .key, .signer, .recordPut, .recordDeleted: break
+        case .key, .signer, .recordPut, .recordDeleted, .recalled: break
         }
     }
 
@@ -103,6 +103,7 @@ extension Database {
 extension StoreReader {
     /// Returns the change without the fields that this reader may not see, or nil if it may not see the change at all.
     public func redacted(_ change: Change) throws(StoreError) -> Change? {
+        guard change.kind != .recalled else { return nil }
         var seen = change
         if !database.hasLevel9Tables {
             try database.locate(&seen)

@@ -207,9 +207,10 @@ struct PermissionTableTests {
         let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
         let namespace = isAimed ? "namespace=vault" : ""
         if line.contains("erasures") { return await node.call(line, by: agent) }
-        if line.hasPrefix("GET"), ["history", "retention"].contains(last) {
+        if line.hasPrefix("GET"), ["history", "retention", "feed"].contains(last) {
             return await node.call(aimed(line), by: agent)
         }
+        if line.hasSuffix("feed/query") { return await node.call(line, "{'text':'lantern'}", by: agent) }
         if last == "undo" { return await node.call("\(line)?agent_id=root&since=2020-01-01&\(namespace)", by: agent) }
         if line.hasPrefix("GET /api/v2/leases") { return await node.call(line, by: agent) }
         if line.hasPrefix("GET") {

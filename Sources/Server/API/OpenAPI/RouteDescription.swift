@@ -46,7 +46,7 @@ struct RouteDescription: Sendable {
         "graph": GraphDescriptions.all,
         "namespaces": AgentDescriptions.namespaces, "approvals": AgentDescriptions.approvals,
         "messages": AgentDescriptions.messages, "watch": WatchDescriptions.all, "leases": LeaseDescriptions.all,
-        "records": RecordDescriptions.all, "transfer": TransferDescriptions.all,
+        "records": RecordDescriptions.all, "transfer": TransferDescriptions.all + FeedDescriptions.all,
         "keys": KeyDescriptions.all, "node": NodeDescriptions.all, "cluster": ClusterDescriptions.all,
     ]
 }

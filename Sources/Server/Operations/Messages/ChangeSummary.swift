@@ -21,7 +21,7 @@ public struct ChangeSummary: Sendable {
             if change.kind != .stored, change.kind != .restored { hasRemovals = true }
         case .linked, .unlinked, .invalidated: memoryIDs.formUnion([change.id, change.other ?? change.id])
         case .standardSet, .standardCleared: standards.insert(change.id)
-        case .queued, .voted, .decided, .purged, .aliased, .key, .signer, .recordPut, .recordDeleted: break
+        case .queued, .voted, .decided, .purged, .aliased, .key, .signer, .recordPut, .recordDeleted, .recalled: break
         }
     }
 }
@@ -49,15 +49,19 @@ extension MemoryOperations {
         }
     }
 
-    /// Lists the names of the visible namespaces that have a standard.
-    public func namespacesWithStandard(_ caller: Caller) async throws(OperationError) -> Stamped<[String]> {
+    /// Returns one page of the names of the visible namespaces that have a standard, in byte order.
+    public func namespacesWithStandard(
+        after cursor: String, limit: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[String]> {
         try await query("standard names", caller) { (reader, _) throws(StoreError) in
-            var names: [String] = []
-            while true {
-                let page = try reader.standardBindings(after: names.last ?? "", limit: PageLimits.rowsMax)
-                if page.isEmpty { return try reader.withVisibleStandard(names) }
-                names += page.map(\.namespace)
+            var (names, last) = ([String](), cursor)
+            while names.count < limit {
+                let page = try reader.standardBindings(after: last, limit: limit).map(\.namespace)
+                guard let end = page.last else { break }
+                names += try reader.withVisibleStandard(page)
+                last = end
             }
+            return Array(names.prefix(limit))
         }
     }
 }

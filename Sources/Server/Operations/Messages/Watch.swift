@@ -158,7 +158,7 @@ extension MemoryOperations {
     }
 
     /// A new or restored cluster gets its identity and feature level a few heartbeats after it has a leader.
-    private func waitForWatchedCluster(_ caller: Caller) async throws(OperationError) -> UInt64 {
+    func waitForWatchedCluster(_ caller: Caller) async throws(OperationError) -> UInt64 {
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000))
         while watchedCluster == nil, ContinuousClock.now < deadline {
             do { try await Task.sleep(for: .milliseconds(10)) } catch { break }

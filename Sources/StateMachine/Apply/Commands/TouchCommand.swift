@@ -61,7 +61,10 @@ extension ApplyContext {
                 after.expiresAt = old.expiresAt
                 after.updatedAt = old.updatedAt
             }
-            if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
+            if after.tier != old.tier { try recordPromotion(id, &after, over: old) }
+            if meta.hasLevel11Rules, after.tier == old.tier, concernsFeed(after, over: old) {
+                try record(.recalled, id: id)
+            }
             try write(after, row: before.row, whole: promotedOrRaised)
             digest.memoryTouched(row: before.row, after)
             let scoreBound = ScoreUpperBound(
@@ -82,6 +85,14 @@ extension ApplyContext {
         if auth.credential == nil, keys.mode == .required { return false }
         guard needsAuthorization, let memory = try memory(id: id)?.memory else { return true }
         return try evaluate(effect: .promote, on: memory, by: callerName) == .allow
+    }
+
+    /// Whether a touch raises the priority, or extends a life that may already have ended by some node's clock.
+    private func concernsFeed(_ after: TouchedColumns, over before: TouchedColumns) -> Bool {
+        if after.priority != before.priority { return true }
+        guard !after.expiresAt.hasSameBytes(as: before.expiresAt), let end = before.expiresAt.flatMap(Timestamp.parse)
+        else { return false }
+        return end <= Timestamp.adding(seconds: FeedQuery.clockToleranceSeconds, to: max(logTime, entryTime))
     }
 
     /// Records a promotion in the change stream. It is the only effect of a touch that federation peers are notified
