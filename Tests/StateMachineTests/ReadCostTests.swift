@@ -122,7 +122,9 @@ import struct RaftCore.SplitMix64
                 < ($1.createdAt, $1.path.joined(separator: " ") + $1.relation)
         }
         for count in [1, 7, 249, 250, 600] {
-            #expect(GraphStep.first(count, of: level) == Array(whole.prefix(count)))
+            var first = FirstSteps(count: count)
+            for step in level { _ = first.add(step) }
+            #expect(first.sorted == Array(whole.prefix(count)))
         }
     }
 }

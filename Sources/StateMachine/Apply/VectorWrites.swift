@@ -31,6 +31,7 @@ struct RowAttributes: Hashable {
     var tags: [String]
     var version: UInt64
     var scoreBound = ScoreUpperBound()
+    var author: String?
 }
 
 struct StoredVectors: Hashable {
@@ -155,7 +156,9 @@ extension RowAttributes {
     init(_ memory: Memory) {
         namespace = memory.namespace
         tier = memory.tier
-        scope = MetadataFields(metadata: memory.metadata).scope
+        let fields = MetadataFields(metadata: memory.metadata)
+        scope = fields.scope
+        author = fields.agentID
         createdAt = memory.createdAt
         expiresAt = memory.expiresAt
         tags = memory.tags

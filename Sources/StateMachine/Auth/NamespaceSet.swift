@@ -5,7 +5,7 @@ public struct NamespaceSet: Hashable, Sendable {
         var isSubtree: Bool
     }
 
-    /// The names as bytes, for speed: a recall checks every namespace of the store against them.
+    /// The names as bytes, which are faster to compare than strings.
     private var patterns: [Pattern] = []
     public private(set) var names: [String] = []
     /// The namespaces whose descendants also belong to the set.
@@ -31,6 +31,9 @@ public struct NamespaceSet: Hashable, Sendable {
     }
 
     public var isEmpty: Bool { names.isEmpty }
+
+    /// The namespaces of the set. The ranges may overlap.
+    var ranges: [NamespaceRange] { zip(names, patterns).map { NamespaceRange(root: $0, isSubtree: $1.isSubtree) } }
 
     /// The spaces of records that the set covers, in no order.
     var recordRanges: [RecordRange] {
@@ -62,6 +65,9 @@ extension NamespaceSet {
         for _ in roots { choices.append("(\(column) >= ? AND \(column) < ?)") }
         return choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))"
     }
+
+    /// The labels of which every row in the set has one.
+    var labels: RowLabels.Choice { names.map(RowLabels.namespace) + roots.flatMap(RowLabels.subtree) }
 
     var bounds: [String] {
         var texts = names
@@ -113,18 +119,5 @@ extension StoreReader {
         guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
         parts.require("memories.row IN (\(own))", with: bounds)
         return "memories NOT INDEXED"
-    }
-
-    /// Counts the readable rows that match a full-text query, up to a limit.
-    func countReadableRows(
-        matching words: String, _ directory: RowDirectory, _ filter: RowFilter, limit: Int
-    ) throws(StoreError) -> Int {
-        let statement = try database.statement(
-            "SELECT count(*) FROM (SELECT 1 FROM memories_fts WHERE memories_fts MATCH ? AND row_passes(rowid) LIMIT ?)"
-        )
-        return try database.rowPredicate.with({ directory.packed($0).map(filter.passes) ?? false }) {
-            () throws(StoreError) in
-            Int(try rows(statement, [.text(words), .integer(Int64(limit))]).first ?? 0)
-        }
     }
 }

@@ -13,7 +13,7 @@ extension StoreReader {
         var sample = [Int64]()
         var passed = 0
         for number in filter.namespaces ?? [] {
-            let info = directory.namespaces[Int(number) - 1]
+            let info = directory.namespaces[number]
             passed += info.rows
             let wanted = passed * Self.measuredRowsMax / max(count, Self.measuredRowsMax)
             var row = info.last
@@ -27,17 +27,14 @@ extension StoreReader {
             contains: { directory.packed($0).map(filter.passes) ?? false })
     }
 
+    /// Returns the average number of tokens in the rows that the key may read.
+    func averageTextLength() throws(StoreError) -> Double {
+        if let own = try ownRows() { return own.averageLength }
+        return try textTotals().averageLength
+    }
+
     private func averageLength(of sample: [Int64]) throws(StoreError) -> Double {
-        let statement = try database.statement("SELECT sz FROM memories_fts_docsize WHERE id = ?1")
-        var words = 0.0
-        var found = 0.0
-        for row in sample {
-            defer { statement.reset() }
-            try statement.bind(1, row)
-            guard try statement.step() else { continue }
-            found += 1
-            words += Double(statement.withBytes(0, MatchedRow.length(ofSizes:)))
-        }
-        return max(1, words / max(1, found))
+        let lengths = try sample.map { (row) throws(StoreError) in try textLength(of: row) }.compactMap { $0 }
+        return max(1, Double(lengths.reduce(0, +)) / Double(max(1, lengths.count)))
     }
 }

@@ -23,6 +23,12 @@ struct Visibility {
         return visible
     }
 
+    /// The labels of which every visible row has one.
+    var labels: RowLabels.Choice {
+        [RowLabels.scope("collective"), RowLabels.namespace(own)]
+            + shared.flatMap { scope, root in RowLabels.subtree(root).map { RowLabels.scope(scope) + $0 } }
+    }
+
     func includes(_ memory: Memory) -> Bool {
         let bit: UInt8 = 1 << RowScope.number(MetadataFields(metadata: memory.metadata).scope)
         return scopes(in: memory.namespace) & bit != 0

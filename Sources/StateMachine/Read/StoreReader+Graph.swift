@@ -125,29 +125,29 @@ extension StoreReader {
         var found: [GraphStep] = []
         var stepsLeft = StoreReader.graphStepsMax
         for _ in 0..<min(max(0, query.depthMax), StoreReader.graphDepthMax) {
-            var level: [GraphStep] = []
+            var level = FirstSteps(count: query.limit - found.count)
             for path in frontier where stepsLeft > 0 {
                 guard let node = path.last else { continue }
-                let steps: [GraphStep]
-                if let before = known[node] {
-                    steps = before
-                } else {
-                    steps = try outgoing(node, query)
-                    known[node] = steps
-                }
-                for var step in steps.prefix(stepsLeft)
-                where !path.contains(where: { $0.hasSameBytes(as: step.targetID) }) {
+                func add(_ link: GraphStep) -> Bool {
+                    guard !path.contains(where: { $0.hasSameBytes(as: link.targetID) }) else { return true }
+                    var step = link
                     step.path = path + [step.targetID]
-                    level.append(step)
                     stepsLeft -= 1
+                    return stepsLeft >= 0 && level.add(step)
+                }
+                if let links = known[node] {
+                    for link in links { _ = add(link) }
+                } else {
+                    known[node] = try outgoing(node, query, while: add)
                 }
             }
-            level = GraphStep.first(query.limit - found.count, of: level)
-            found.append(contentsOf: level)
-            if found.count >= query.limit || level.isEmpty { break }
-            frontier = level.map(\.path)
+            let steps = level.sorted
+            found += steps
+            if found.count >= query.limit || steps.isEmpty { break }
+            // Paths are in order, so the links that one path had no use for are of no use to a later one.
+            frontier = steps.map(\.path).sorted { GraphStep.isBefore($0[...], $1[...]) ?? false }
         }
-        return Array(found.prefix(query.limit))
+        return found
     }
 
     /// Returns the FROM expression for a memory's links, including their earlier validity intervals if it has any. Most
@@ -162,7 +162,11 @@ extension StoreReader {
             """
     }
 
-    private func outgoing(_ id: String, _ query: GraphQuery) throws(StoreError) -> [GraphStep] {
+    /// Reads a memory's links in order of time, for as long as they are wanted.
+    /// - Returns: the links that were read.
+    private func outgoing(
+        _ id: String, _ query: GraphQuery, while wantsMore: (GraphStep) -> Bool
+    ) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(id))
         parts.requireVisible(from: visibilityScope, ids: ["links.source_id", "links.target_id"])
@@ -171,22 +175,28 @@ extension StoreReader {
             parts.require("links.valid_from <= ?", .text(validAt))
             parts.require("(links.valid_until IS NULL OR links.valid_until > ?)", .text(validAt))
         }
-        let statement = try database.statement(
-            """
-            SELECT \(GraphStep.columns) FROM \(spans) CROSS JOIN memories ON \(GraphStep.target) \(parts.whereClause)
-            ORDER BY links.target_id, links.relation LIMIT \(StoreReader.graphStepsMax)
-            """)
-        defer { statement.reset() }
-        try statement.bind(parts.arguments)
         var found: [GraphStep] = []
-        while try statement.step() {
-            let step = GraphStep(statement, from: [id])
-            if let allowed = query.allowedAgents {
-                guard let observer = step.observedBy, allowed.contains(where: { $0.hasSameBytes(as: observer) }) else {
-                    continue
-                }
+        // Links without `valid_from` come first in the index and have an order of their own. If reading stops among
+        // them, it starts again at the others.
+        for range in ["", " AND links.valid_from IS NOT NULL"] {
+            let statement = try database.statement(
+                """
+                SELECT \(GraphStep.columns) FROM \(spans) CROSS JOIN memories ON \(GraphStep.target)
+                \(parts.whereClause)\(range)
+                ORDER BY links.valid_from, links.created_at, links.target_id, links.relation
+                LIMIT \(StoreReader.graphStepsMax)
+                """)
+            defer { statement.reset() }
+            try statement.bind(parts.arguments)
+            var last: GraphStep?
+            while last == nil, try statement.step() {
+                let step = GraphStep(statement, from: [id])
+                let isAllowed = query.allowedAgents?.contains { step.observedBy?.hasSameBytes(as: $0) == true }
+                guard isAllowed ?? true else { continue }
+                found.append(step)
+                if !wantsMore(step) { last = step }
             }
-            found.append(step)
+            guard let last, last.validFrom == nil else { break }
         }
         return found
     }
@@ -220,34 +230,58 @@ extension GraphStep {
         self.path = path + [targetID]
     }
 
-    /// Returns the first `count` steps in sort order. A level can be many times larger than `count`, so only steps that
-    /// can still be among the first are sorted.
-    static func first(_ count: Int, of steps: [GraphStep]) -> [GraphStep] {
-        guard steps.count / 2 > count else { return Array(steps.sorted(by: isBefore).prefix(count)) }
-        var (kept, last): ([GraphStep], GraphStep?) = ([], nil)
-        for step in steps where last.map({ isBefore(step, $0) }) ?? true {
-            kept.append(step)
-            guard kept.count == 2 * count else { continue }
-            kept = Array(kept.sorted(by: isBefore).prefix(count))
-            last = kept.last
-        }
-        return Array(kept.sorted(by: isBefore).prefix(count))
-    }
-
     /// Orders by depth, then time, then path. The path makes the order deterministic.
     static func isBefore(_ left: GraphStep, _ right: GraphStep) -> Bool {
-        if left.depth != right.depth { return left.depth < right.depth }
-        let times = (left.validFrom ?? left.createdAt, right.validFrom ?? right.createdAt)
-        if !times.0.hasSameBytes(as: times.1) { return times.0.utf8.lexicographicallyPrecedes(times.1.utf8) }
-        if !left.createdAt.hasSameBytes(as: right.createdAt) {
-            return left.createdAt.utf8.lexicographicallyPrecedes(right.createdAt.utf8)
-        }
         // Links from one import share a timestamp, so this comparison is common and must avoid concatenating the whole
         // path.
-        for (own, other) in zip(left.path.dropLast(), right.path.dropLast()) where !own.hasSameBytes(as: other) {
-            return own.utf8.lexicographicallyPrecedes(other.utf8)
-        }
-        return [left.targetID.utf8, left.relation.utf8].joined()
+        isBeforeIgnoringTarget(left, right)
+            ?? [left.targetID.utf8, left.relation.utf8].joined()
             .lexicographicallyPrecedes([right.targetID.utf8, right.relation.utf8].joined())
+    }
+
+    /// - Returns: nil if the steps leave the same path at the same time.
+    fileprivate static func isBeforeIgnoringTarget(_ left: GraphStep, _ right: GraphStep) -> Bool? {
+        if left.depth != right.depth { return left.depth < right.depth }
+        return isBefore(left.validFrom ?? left.createdAt, right.validFrom ?? right.createdAt)
+            ?? isBefore(left.createdAt, right.createdAt) ?? isBefore(left.path.dropLast(), right.path.dropLast())
+    }
+
+    /// - Returns: nil if the paths are equal.
+    fileprivate static func isBefore(_ left: ArraySlice<String>, _ right: ArraySlice<String>) -> Bool? {
+        for (own, other) in zip(left, right) { if let isBefore = isBefore(own, other) { return isBefore } }
+        return nil
+    }
+
+    private static func isBefore(_ left: String, _ right: String) -> Bool? {
+        left.hasSameBytes(as: right) ? nil : left.utf8.lexicographicallyPrecedes(right.utf8)
+    }
+}
+
+/// Collects the first steps of a level in sort order. A level can be many times larger than `count`, so only steps that
+/// can still be among the first are kept.
+struct FirstSteps {
+    private let count: Int
+    private var kept: [GraphStep] = []
+    /// A step that has at least `count - 1` others before it.
+    private var last: GraphStep?
+
+    init(count: Int) { self.count = count }
+
+    var sorted: [GraphStep] { Array(kept.sorted(by: GraphStep.isBefore).prefix(count)) }
+
+    /// - Returns: false if neither this step nor one from its path with a later time or target can be among the first.
+    mutating func add(_ step: GraphStep) -> Bool {
+        if let last, !GraphStep.isBefore(step, last) {
+            // Target and relation are compared as one text, so a longer target can sort before its prefix.
+            let (target, lastTarget) = (step.targetID.utf8, last.targetID.utf8)
+            return GraphStep.isBeforeIgnoringTarget(step, last)
+                ?? (target.starts(with: lastTarget) || target.lexicographicallyPrecedes(lastTarget))
+        }
+        kept.append(step)
+        if kept.count / 2 >= count {
+            kept = sorted
+            last = kept.last
+        }
+        return true
     }
 }

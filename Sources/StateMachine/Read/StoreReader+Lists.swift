@@ -116,10 +116,25 @@ extension StoreReader {
 
     // MARK: agents and pending actions
 
-    /// Returns the unexpired agent registrations in order of registration. Missing fields are returned as empty.
-    public func agents(now: String) throws(StoreError) -> [AgentRegistration] {
-        let query = ListQuery(namespace: AgentRow.namespace, limit: StoreReader.limitMax)
-        let found = try viewed(from: nil).list(query, now: now).map { memory in
+    /// Returns one page of the unexpired agent registrations in order of registration, and the number on all pages.
+    /// Missing fields are returned as empty.
+    /// - Parameter agentID: if set, only this agent's registration.
+    public func agents(
+        _ agentID: String? = nil, limit: Int, offset: Int = 0, now: String
+    ) throws(StoreError) -> (agents: [AgentRegistration], total: Int) {
+        var parts = viewed(from: nil).conditions(of: ListQuery(namespace: AgentRow.namespace), now: now)
+        if let agentID { parts.require("title = ?", .text(AgentRow.title(agentID))) }
+        let counting = try database.statement("SELECT count(*) FROM memories \(parts.whereClause)")
+        let total = Int(try rows(counting, parts.arguments).first ?? 0)
+        let statement = try database.statement(
+            """
+            SELECT row FROM memories \(parts.whereClause)
+            ORDER BY json_extract(metadata, '$.registered_at'), json_extract(metadata, '$.agent_id'), id
+            LIMIT ? OFFSET ?
+            """)
+        let page = try rows(
+            statement, parts.arguments + [.integer(Self.limit(limit)), .integer(Int64(max(0, offset)))])
+        let found = try memories(page).map { memory in
             let metadata = memory.metadataObject
             return AgentRegistration(
                 agentID: metadata["agent_id"]?.stringValue ?? "", agentType: metadata["agent_type"]?.stringValue ?? "",
@@ -127,11 +142,7 @@ extension StoreReader {
                 registeredAt: metadata["registered_at"]?.stringValue ?? "",
                 lastSeenAt: metadata["last_seen_at"]?.stringValue ?? "")
         }
-        return found.sorted {
-            $0.registeredAt.hasSameBytes(as: $1.registeredAt)
-                ? $0.agentID.utf8.lexicographicallyPrecedes($1.agentID.utf8)
-                : $0.registeredAt.utf8.lexicographicallyPrecedes($1.registeredAt.utf8)
-        }
+        return (found, total)
     }
 
     /// Returns pending actions, newest request first.

@@ -18,7 +18,8 @@ extension StoreReader {
 
     private func walk(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = conditions(of: query, now: now)
-        let table = try (query.namespace == nil ? restrictToFewRows(&parts) : nil) ?? "memories"
+        let few = try query.namespace == nil ? restrictToFewRows(&parts) : nil
+        let table = few ?? restrictToLabeledRows(&parts, of: query) ?? "memories"
         return try withPrefilter(for: query, parts) { (parts) throws(StoreError) in
             var found = [Int64]()
             var offset = Int64(max(0, query.offset))

@@ -36,6 +36,47 @@ extension StoreReader {
         try liveCounts(prefix: nil, now: now)
     }
 
+    /// Returns one page of the namespaces that have a live, visible memory, in byte order.
+    /// - Parameter cursor: only later names are returned.
+    public func namespaceNames(after cursor: String, limit: Int, now: String) throws(StoreError) -> [String] {
+        var found: [String] = []
+        let ranges: [NamespaceRange?] = namespaces?.ranges ?? [nil]
+        for range in ranges {
+            var last = cursor
+            for _ in 0..<limit {
+                guard let next = try firstNamespace(after: last, in: range, now: now) else { break }
+                found.append(next)
+                last = next
+            }
+        }
+        found.sort { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        let distinct = found.indices.filter { $0 == 0 || !found[$0].hasSameBytes(as: found[$0 - 1]) }
+        return distinct.prefix(limit).map { found[$0] }
+    }
+
+    /// Seeks the next name in the index, so that the other rows of a namespace are not read.
+    private func firstNamespace(
+        after last: String, in range: NamespaceRange?, now: String
+    ) throws(StoreError) -> String? {
+        var parts = QueryParts()
+        if let range, last.utf8.lexicographicallyPrecedes(range.root.utf8) {
+            parts.require("namespace >= ?", .text(range.root))
+        } else {
+            parts.require("namespace > ?", .text(last))
+        }
+        if let range { parts.require("namespace <= ?", .text(range.isSubtree ? range.root + "0" : range.root)) }
+        parts.requireLive(now: now)
+        parts.requireVisible(from: visibilityScope)
+        let statement = try database.statement(
+            """
+            SELECT namespace FROM memories INDEXED BY memories_namespace_order \(parts.whereClause)
+            ORDER BY namespace LIMIT 1
+            """)
+        defer { statement.reset() }
+        try statement.bind(parts.arguments)
+        return try statement.step() ? statement.text(0) : nil
+    }
+
     /// Returns the number of live, visible memories in the descendants of a namespace, or 0 without a namespace.
     public func count(below namespace: String?, asAgent: String? = nil, now: String) throws(StoreError) -> Int {
         guard let namespace = namespace.map(storedSpelling) else { return 0 }
@@ -67,11 +108,14 @@ extension StoreReader {
     private func cachedCounts(prefix: String?) -> [StoreStats.NamespaceCount]? {
         let (kept, keptIndex) = index.state.withLock { ($0.directory.namespaces, $0.appliedIndex) }
         guard viewingNamespace == nil, keptIndex == appliedIndex else { return nil }
-        func isBelow(_ name: String) -> Bool {
-            prefix.map { name.hasSameBytes(as: $0) || name.utf8.starts(with: ($0 + "/").utf8) } ?? true
+        let subtree = prefix.map { [NamespaceRange(root: $0, isSubtree: true)] }
+        let numbers =
+            NamespaceRange.intersection(subtree, namespaces?.ranges).map(kept.numbers(in:))
+            ?? (0..<kept.count).map { UInt32($0 + 1) }
+        return numbers.compactMap { number in
+            let entry = kept[number]
+            return entry.rows > 0 ? StoreStats.NamespaceCount(namespace: entry.name, count: entry.rows) : nil
         }
-        return kept.filter { $0.rows > 0 && isBelow($0.name) && canRead($0.name) }
-            .map { StoreStats.NamespaceCount(namespace: $0.name, count: $0.rows) }
     }
 
     /// - Parameter expiredAt: counts only rows that have expired at this time; nil counts all rows.
@@ -173,10 +217,11 @@ extension StoreReader {
 
     /// Returns the number of namespaces whose standard has a governance policy.
     public func policyCount() throws(StoreError) -> Int {
+        // CROSS JOIN makes SQLite start from the standards instead of scanning the memories.
         return Int(
             try database.integer(
                 """
-                SELECT count(*) FROM standards JOIN memories
+                SELECT count(*) FROM standards CROSS JOIN memories
                 ON memories.id COLLATE NOCASE = standards.standard_id AND memories.id = standards.standard_id
                 WHERE json_extract(memories.metadata, '$.governance') IS NOT NULL
                 """))

@@ -25,7 +25,7 @@ extension StoreReader {
     public func count(_ query: ListQuery, now: String, limit: Int) throws(StoreError) -> Int {
         var parts = conditions(of: query, now: now)
         if query.order == .expiry { parts.require("expires_at > ?", .text(now)) }
-        let table = try restrictToFewRows(&parts, of: query) ?? "memories"
+        let table = try restrictToFewRows(&parts, of: query, wanted: limit) ?? "memories"
         return try withPrefilter(for: query, parts) { (parts) throws(StoreError) in
             let statement = try database.statement(
                 "SELECT count(*) FROM (SELECT 1 FROM \(table) \(parts.whereClause) LIMIT ?)")
@@ -94,10 +94,12 @@ extension StoreReader {
         return found
     }
 
-    /// Restricts a list to the rows of its namespace and those below, or else of its key, if there are few of them.
-    private func restrictToFewRows(_ parts: inout QueryParts, of query: ListQuery) throws(StoreError) -> String? {
+    /// Restricts a list to the rows of its namespace and those below, or else of its key or labels, if they are few.
+    private func restrictToFewRows(
+        _ parts: inout QueryParts, of query: ListQuery, wanted: Int? = nil
+    ) throws(StoreError) -> String? {
         let subtree = query.namespace.flatMap { NamespaceSet(subtree: storedSpelling($0) + "/**") }
         if let table = try restricted(to: subtree).restrictToFewRows(&parts) { return table }
-        return try restrictToFewRows(&parts)
+        return try restrictToFewRows(&parts) ?? restrictToLabeledRows(&parts, of: query, wanted: wanted)
     }
 }

@@ -28,6 +28,7 @@ struct RecallContents {
 
     init(_ database: Database, _ sources: [Source], appliedIndex: UInt64) throws(StoreError) {
         state.appliedIndex = appliedIndex
+        state.labels.validFrom = appliedIndex
         try readRows(database)
         try readLengths(database)
         for source in sources {
@@ -51,7 +52,7 @@ struct RecallContents {
         let statement = try database.statement(
             """
             SELECT row, namespace, tier, scope, created_at, expires_at, tags, version, priority, access_count, confidence,
-                updated_at
+                updated_at, agent_id
             FROM memories ORDER BY row
             """)
         defer { statement.reset() }
@@ -64,8 +65,9 @@ struct RecallContents {
                 tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid, scope: statement.text(3),
                 createdAt: statement.text(4), expiresAt: statement.optionalText(5),
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
-                scoreBound: scoreBound)
+                scoreBound: scoreBound, author: statement.optionalText(12))
             state.directory.write(statement.int64(0), attributes)
+            state.labels.set(statement.int64(0), attributes, at: state.appliedIndex)
         }
     }
 
@@ -73,7 +75,8 @@ struct RecallContents {
     /// that index is replaced.
     private mutating func readLengths(_ database: Database) throws(StoreError) {
         guard try Meta.read(database).hasWordIndex else { return }
-        let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
+        let current = database.hasLevel11Tables ? "WHERE id NOT IN (SELECT row FROM memories_fts_tail)" : ""
+        let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize \(current)")
         defer { statement.reset() }
         while try statement.step() {
             state.directory.measure(statement.int64(0), words: statement.withBytes(1, MatchedRow.length(ofSizes:)))

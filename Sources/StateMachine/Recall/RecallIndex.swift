@@ -9,6 +9,7 @@ import VectorIndex
 final class RecallIndex: Sendable {
     struct State {
         var directory = RowDirectory()
+        var labels = RowLabels()
         /// The first model is the default when a caller names none.
         var models: [ModelVectors] = []
         /// The index of the last log entry reflected in this state.
@@ -24,6 +25,7 @@ final class RecallIndex: Sendable {
     }
     let state: Mutex<State>
     let documentFrequencies = DocumentFrequencyCache()
+    let indexedCounts = IndexedCounts()
     let listBookmarks = ListBookmarks()
     /// Called when there are new vectors to link into the HNSW graph.
     let wake: @Sendable () -> Void
@@ -53,11 +55,15 @@ final class RecallIndex: Sendable {
 
     private func apply(_ change: RowChange, _ state: inout State) {
         switch change {
-        case .written(let row, let attributes): state.directory.write(row, attributes)
+        case .written(let row, let attributes):
+            state.directory.write(row, attributes)
+            state.labels.set(row, attributes, at: state.appliedIndex)
         case .touched(let row, let tier, let expiresAt, let version, let scoreBound):
             state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, scoreBound: scoreBound)
         case .measured(let row, let words): state.directory.measure(row, words: words)
-        case .removed(let row): state.directory.remove(row)
+        case .removed(let row):
+            state.directory.remove(row)
+            state.labels.set(row, nil, at: state.appliedIndex)
         case .recordText, .vectors, .vectorsRemoved: break
         }
         for position in state.models.indices { state.models[position].apply(change, state.directory) }
@@ -99,8 +105,8 @@ final class RecallIndex: Sendable {
     func storedSpelling(_ namespace: String) -> String {
         let isASCII = ComposedText.isASCII(namespace)
         return state.withLock { state in
-            isASCII && state.directory.hasOnlyASCIINamespaces
-                ? namespace : state.directory.namespace(equivalentTo: namespace)
+            isASCII && state.directory.namespaces.hasOnlyASCIINames
+                ? namespace : state.directory.namespaces.name(equivalentTo: namespace)
         }
     }
 

@@ -26,7 +26,7 @@ extension RecallView {
 
     private func described(_ row: Int64) -> String {
         guard let packed = directory.packed(row) else { return "missing" }
-        let namespace = directory.namespaces[Int(packed.namespace) - 1].name
+        let namespace = directory.namespaces[packed.namespace].name
         let vector = vectors?.passages(row) ?? []
         return """
             [namespace=\(namespace) tier=\(packed.tier) scope=\(packed.scope) created=\(packed.created) \

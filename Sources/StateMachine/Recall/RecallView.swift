@@ -141,6 +141,10 @@ struct RecallView {
 
     /// Calls `body` once for every row that passes the filter.
     func eachPassing(_ filter: RowFilter, _ body: (Int64) -> Void) {
+        if let rows = filter.possibleRows {
+            for row in rows where directory.packed(row).map(filter.passes) == true { body(row) }
+            return
+        }
         let isListed = selectivity(filter) <= Search.listedShareMax
         guard isListed, let namespaces = filter.namespaces else {
             return directory.eachRow { row, packed in if filter.passes(packed) { body(row) } }

@@ -32,17 +32,8 @@ struct RowDirectory {
     }
     static let unknown = UInt64.max
     private var rows = RowChunks<Packed>()
-    private var numbers: [[UInt8]: UInt32] = [:]
-    /// Indexed by the namespace's number minus one.
-    private(set) var namespaces: [NamespaceInfo] = []
+    var namespaces = NamespaceTable()
     var count: Int { rows.count }
-
-    struct NamespaceInfo {
-        var name: String
-        var rows = 0
-        /// The highest row number in the namespace.
-        var last: Int64 = 0
-    }
 
     /// Returns a row's packed fields, or nil if the row does not exist.
     func packed(_ row: Int64) -> Packed? { rows[row] }
@@ -58,23 +49,11 @@ struct RowDirectory {
 
     /// Calls `body` for every row of a namespace, from the last to the first.
     func eachRow(ofNamespace number: UInt32, _ body: (Int64, Packed) -> Void) {
-        var row = namespaces[Int(number) - 1].last
+        var row = namespaces[number].last
         while row != 0, let packed = packed(row) {
             body(row, packed)
             row = packed.previous
         }
-    }
-
-    func number(ofNamespace name: String) -> UInt32? { numbers[Array(name.utf8)] }
-
-    /// Whether all namespace names are ASCII.
-    private(set) var hasOnlyASCIINamespaces = true
-
-    /// Returns the non-empty namespace that is canonically equivalent to `name`, or `name` itself if there is none.
-    func namespace(equivalentTo name: String) -> String {
-        if let number = number(ofNamespace: name), namespaces[Int(number) - 1].rows > 0 { return name }
-        // Swift's `==` compares strings by Unicode canonical equivalence.
-        return namespaces.first { $0.rows > 0 && $0.name == name }?.name ?? name
     }
 
     // MARK: changes
@@ -83,7 +62,7 @@ struct RowDirectory {
         guard row >= 0 else { return }
         let old = packed(row)
         var packed = Packed()
-        packed.namespace = number(for: info.namespace)
+        packed.namespace = namespaces.add(info.namespace)
         packed.tier = info.tier.rawValue
         packed.scope = RowScope.number(info.scope)
         packed.created = SortableTime.pack(info.createdAt) ?? RowDirectory.unknown
@@ -137,16 +116,6 @@ struct RowDirectory {
         return bits
     }
 
-    private mutating func number(for name: String) -> UInt32 {
-        let key = Array(name.utf8)
-        if let known = numbers[key] { return known }
-        namespaces.append(NamespaceInfo(name: name))
-        if !ComposedText.isASCII(name) { hasOnlyASCIINamespaces = false }
-        let number = UInt32(namespaces.count)
-        numbers[key] = number
-        return number
-    }
-
     private mutating func set(_ row: Int64, _ packed: Packed) { rows.set(row, packed) }
 
     // MARK: neighbours
@@ -155,9 +124,8 @@ struct RowDirectory {
     /// order unless they have changed namespace.
     private mutating func link(_ row: Int64) {
         guard var packed = packed(row) else { return }
-        let namespaceIndex = Int(packed.namespace) - 1
         var after: Int64 = 0
-        var before = namespaces[namespaceIndex].last
+        var before = namespaces[packed.namespace].last
         var steps = 0
         while before > row, steps < RowDirectory.linkStepsMax, let other = self.packed(before) {
             after = before
@@ -169,8 +137,8 @@ struct RowDirectory {
         set(row, packed)
         if before != 0 { change(before) { $0.next = row } }
         if after != 0 { change(after) { $0.previous = row } }
-        namespaces[namespaceIndex].rows += 1
-        if after == 0 { namespaces[namespaceIndex].last = row }
+        namespaces[packed.namespace].rows += 1
+        if after == 0 { namespaces[packed.namespace].last = row }
     }
 
     /// Limits the search for a moved row's position. The row is inserted where the search stops, which is acceptable
@@ -179,11 +147,10 @@ struct RowDirectory {
 
     private mutating func unlink(_ row: Int64) {
         guard let packed = packed(row) else { return }
-        let namespaceIndex = Int(packed.namespace) - 1
         if packed.previous != 0 { change(packed.previous) { $0.next = packed.next } }
         if packed.next != 0 { change(packed.next) { $0.previous = packed.previous } }
-        namespaces[namespaceIndex].rows -= 1
-        if namespaces[namespaceIndex].last == row { namespaces[namespaceIndex].last = packed.previous }
+        namespaces[packed.namespace].rows -= 1
+        if namespaces[packed.namespace].last == row { namespaces[packed.namespace].last = packed.previous }
     }
 
     private mutating func change(_ row: Int64, _ body: (inout Packed) -> Void) {

@@ -1,9 +1,15 @@
 /// The conditions of a recall that can be checked against `RowDirectory`, cheaply enough to test every candidate.
 ///
 /// The filter may pass extra rows, but must never reject a row that the same conditions accept in SQL.
+/// Building it reads only the namespaces that the query and the key name.
 struct RowFilter {
-    /// For each namespace, a mask of the scopes that pass; nil if all rows pass.
-    private var scopesByNamespace: [UInt8]?
+    /// The numbers of the namespaces in which rows may pass, ascending; nil for all namespaces.
+    private(set) var namespaces: [UInt32]?
+    /// `namespaces` as flags indexed by number, up to the highest of them.
+    private var isListed: [Bool]?
+    /// If set, no other row of the reader's snapshot passes, so only these need to be tested.
+    var possibleRows: [Int64]?
+    private var visibleScopes: VisibleScopes?
     private var tier: UInt8?
     private var since: UInt64 = 0
     private var until: UInt64 = .max
@@ -11,7 +17,6 @@ struct RowFilter {
     private var tagBits: UInt64 = 0
     /// Ranges of `SortableTime`. If there are any, a row must have been created in one of them.
     private var periods: [Range<UInt64>] = []
-    private static let everyScope: UInt8 = .max
 
     /// Whether the filter has any condition other than expiry.
     private(set) var isSelective = false
@@ -22,21 +27,23 @@ struct RowFilter {
         if let text = query.since, let packed = SortableTime.packBound(text) { since = packed }
         if let text = query.until, let packed = SortableTime.packBound(text) { until = packed }
         for tag in query.tags { tagBits |= RowDirectory.tagBits(tag) }
-        isSelective = tier != nil || since > 0 || until < .max || tagBits != 0
-        restrictNamespaces(query, directory)
-        if let viewingNamespace = query.asAgent { restrictScopes(viewingNamespace, directory) }
-        if let namespaces = query.namespaces { confine(to: namespaces, directory) }
+        visibleScopes = query.asAgent.map { VisibleScopes(from: $0, directory.namespaces) }
+        isSelective = tier != nil || since > 0 || until < .max || tagBits != 0 || visibleScopes != nil
+        if let ranges = NamespaceRange.intersection(Self.ranges(of: query), query.namespaces?.ranges) {
+            confine(to: ranges, directory)
+        }
     }
 
     /// Creates a filter that passes all rows of the given namespaces.
-    init(_ namespaces: NamespaceSet, directory: RowDirectory) { confine(to: namespaces, directory) }
+    init(_ namespaces: NamespaceSet, directory: RowDirectory) { confine(to: namespaces.ranges, directory) }
 
-    private mutating func confine(to namespaces: NamespaceSet, _ directory: RowDirectory) {
+    private mutating func confine(to ranges: [NamespaceRange], _ directory: RowDirectory) {
+        let numbers = directory.namespaces.numbers(in: ranges)
+        var flags = [Bool](repeating: false, count: Int(numbers.last ?? 0) + 1)
+        for number in numbers { flags[Int(number)] = true }
+        namespaces = numbers
+        isListed = flags
         isSelective = true
-        var scopes = scopesByNamespace ?? [UInt8](repeating: Self.everyScope, count: directory.namespaces.count)
-        for (namespaceIndex, info) in directory.namespaces.enumerated()
-        where scopes[namespaceIndex] != 0 && !namespaces.contains(info.name) { scopes[namespaceIndex] = 0 }
-        scopesByNamespace = scopes
     }
 
     /// Returns a filter that also requires a row to have been created in one of these ranges of local days since 1970.
@@ -53,52 +60,53 @@ struct RowFilter {
         if row.created != RowDirectory.unknown, row.created < since || row.created > until { return false }
         if !periods.isEmpty, !periods.contains(where: { $0.contains(row.created) }) { return false }
         if let tier, tier != row.tier { return false }
-        guard let scopesByNamespace else { return true }
-        let namespaceIndex = Int(row.namespace) - 1
-        return namespaceIndex < scopesByNamespace.count && scopesByNamespace[namespaceIndex] & (1 << row.scope) != 0
-    }
-
-    /// The numbers of the namespaces in which rows may pass, or nil for all namespaces.
-    var namespaces: [UInt32]? {
-        scopesByNamespace.map { scopes in scopes.indices.filter { scopes[$0] != 0 }.map { UInt32($0 + 1) } }
+        if let isListed, Int(row.namespace) >= isListed.count || !isListed[Int(row.namespace)] { return false }
+        return visibleScopes?.includes(row) ?? true
     }
 
     /// Returns the total number of rows in the filter's namespaces, or nil if it does not restrict namespaces.
     func namespaceRows(_ directory: RowDirectory) -> Int? {
-        namespaces.map { $0.reduce(0) { $0 + directory.namespaces[Int($1) - 1].rows } }
+        namespaces.map { $0.reduce(0) { $0 + directory.namespaces[$1].rows } }
     }
 
-    private mutating func restrictNamespaces(_ query: RecallQuery, _ directory: RowDirectory) {
-        guard let namespace = query.namespace else { return }
-        isSelective = true
-        var scopes = [UInt8](repeating: 0, count: directory.namespaces.count)
-        func allow(_ name: String) {
-            if let number = directory.number(ofNamespace: name) { scopes[Int(number) - 1] = Self.everyScope }
-        }
+    /// Returns the namespaces that a query names, or nil for all.
+    static func ranges(of query: RecallQuery) -> [NamespaceRange]? {
+        guard let namespace = query.namespace else { return nil }
         switch query.reach {
         case .ancestors where NamespacePath.isHierarchical(namespace):
-            for level in NamespacePath.ancestors(namespace) { allow(level) }
-        case .ancestors, .exact:
-            allow(namespace)
-        case .project:
-            for name in NamespacePath.visible(fromProject: namespace) { allow(name) }
-        case .subtree:
-            allow(namespace)
-            let prefix = Array((namespace + "/").utf8)
-            for (namespaceIndex, info) in directory.namespaces.enumerated() where info.name.utf8.starts(with: prefix) {
-                scopes[namespaceIndex] = Self.everyScope
-            }
+            return NamespacePath.ancestors(namespace).map { NamespaceRange(root: $0) }
+        case .ancestors, .exact: return [NamespaceRange(root: namespace)]
+        case .project: return NamespacePath.visible(fromProject: namespace).map { NamespaceRange(root: $0) }
+        case .subtree: return [NamespaceRange(root: namespace, isSubtree: true)]
         }
-        scopesByNamespace = scopes
+    }
+}
+
+/// Applies `Visibility` to packed rows. Any namespace may hold a visible row, so a namespace's name is examined only
+/// when one of its shared rows is tested, and then only once.
+private final class VisibleScopes {
+    private static let privateScope = RowScope.number("private")
+    private static let collectiveScope = RowScope.number("collective")
+
+    private let visibility: Visibility
+    private let table: NamespaceTable
+    private let own: UInt32?
+    /// The results of `Visibility.scopes` by namespace number. They are never 0, which marks those not yet computed.
+    private var masks: [UInt8]
+
+    init(from viewingNamespace: String, _ table: NamespaceTable) {
+        visibility = Visibility(from: viewingNamespace)
+        self.table = table
+        own = table.number(of: viewingNamespace)
+        masks = [UInt8](repeating: 0, count: table.count + 1)
     }
 
-    private mutating func restrictScopes(_ viewingNamespace: String, _ directory: RowDirectory) {
-        isSelective = true
-        let visibility = Visibility(from: viewingNamespace)
-        var scopes = scopesByNamespace ?? [UInt8](repeating: Self.everyScope, count: directory.namespaces.count)
-        for (namespaceIndex, info) in directory.namespaces.enumerated() where scopes[namespaceIndex] != 0 {
-            scopes[namespaceIndex] &= visibility.scopes(in: info.name)
-        }
-        scopesByNamespace = scopes
+    func includes(_ row: RowDirectory.Packed) -> Bool {
+        if row.scope == Self.privateScope { return row.namespace == own }
+        if row.scope == Self.collectiveScope { return true }
+        let number = Int(row.namespace)
+        guard number < masks.count else { return false }
+        if masks[number] == 0 { masks[number] = visibility.scopes(in: table[row.namespace].name) }
+        return masks[number] & (1 << row.scope) != 0
     }
 }

@@ -26,12 +26,11 @@ extension StoreReader {
 
     /// Returns the highest-scoring matches of a full-text query.
     /// - Parameters:
-    ///   - match: an FTS5 query.
     ///   - conditions: SQL conditions on `memories`.
     ///   - wanted: supplies the limit and the in-memory prefilter, which must not be stricter than `conditions`.
     /// - Returns: the matches, best first, with ties ordered by id.
     func bestMatches(
-        _ match: String, _ conditions: QueryParts, wanted: RecallQuery, by formula: Formula, now: String
+        _ match: PhraseQuery, _ conditions: QueryParts, wanted: RecallQuery, by formula: Formula, now: String
     ) throws(StoreError) -> [ScoredMatch] {
         let limit = Int(Self.limit(wanted.limit))
         let metadataScore =
@@ -39,33 +38,70 @@ extension StoreReader {
             ? "\(Self.weights) + \(Self.recency)"
             : "\(Self.weights) + \(Self.tierBonus) + coalesce(\(Self.recency), 0.0)"
         var parts = QueryParts()
-        parts.require("memories_fts MATCH ? AND may_lead(memories_fts)", .text(match))
+        parts.require("memories.row = ?", .integer(0))
         parts.append(conditions)
-        // Scan the newest rows first. They have the best recency, so the pruning threshold rises fastest.
         let statement = try database.statement(
-            """
-            SELECT memories.row, memories.id, own_rank(memories_fts), own_rank(memories_fts) + \(metadataScore)
-            FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid \(parts.whereClause)
-            ORDER BY memories_fts.rowid DESC
-            """)
-        defer { statement.reset() }
-        try statement.bind([.double(try julianDay(now))] + parts.arguments)
-        let rank = database.scopedRank
-        rank.begin(among: try ownRows(), known: cachedRowInfo(wanted, formula, now: now))
-        defer { rank.end() }
+            "SELECT memories.id, ? + \(metadataScore) FROM memories NOT INDEXED \(parts.whereClause)")
+        try statement.bind([.double(0), .double(try julianDay(now))] + parts.arguments)
+        let rowInfo = cachedRowInfo(wanted, formula, now: now)
+        let few = try scanOfFewRows(for: match, wanted: wanted, by: formula)
+        var knownScorer = few?.scorer
+        var scoreMin = -Double.infinity
         var best: [ScoredMatch] = []
-        while limit > 0, try statement.step() {
-            let score = statement.isNull(3) ? -.infinity : statement.double(3)
-            guard score >= rank.scoreMin else { continue }
-            best.append(
-                ScoredMatch(row: statement.int64(0), id: statement.text(1), textRank: statement.double(2), score: score)
-            )
-            guard best.count >= 2 * limit else { continue }
+        guard limit > 0 else { return [] }
+        func add(_ row: Int64, _ occurrences: [Int]) throws(StoreError) -> Bool {
+            let info = rowInfo(row)
+            guard info.mayPass else { return true }
+            if knownScorer == nil { knownScorer = try scopedRank(for: match) }
+            guard let rank = knownScorer?.rank(occurrences, length: try textLength(of: row, known: info.length)),
+                rank + info.bonusMax >= scoreMin
+            else { return true }
+            defer { statement.reset() }
+            try statement.bind(1, rank)
+            try statement.bind(3, row)
+            guard try statement.step() else { return true }
+            let score = statement.isNull(1) ? -.infinity : statement.double(1)
+            if score >= scoreMin {
+                best.append(ScoredMatch(row: row, id: statement.text(0), textRank: rank, score: score))
+            }
+            guard best.count >= 2 * limit else { return true }
             Self.keep(limit, of: &best)
-            rank.scoreMin = best[limit - 1].score
+            scoreMin = best[limit - 1].score
+            return true
+        }
+        // The newest rows come first. They have the best recency, so the pruning threshold rises fastest.
+        if let few {
+            for text in few.texts where match.join == .any || !text.occurrences.contains(0) {
+                _ = try add(text.row, text.occurrences)
+            }
+        } else {
+            try eachMatch(of: match, add)
         }
         Self.keep(limit, of: &best)
         return best
+    }
+
+    /// Reads the texts of the rows in reach, and collects the statistics that `scopedRank(for:)` would.
+    /// - Returns: nil if it is cheaper to ask the full-text index.
+    private func scanOfFewRows(
+        for match: PhraseQuery, wanted: RecallQuery, by formula: Formula
+    ) throws(StoreError) -> (texts: [ScannedTexts.Text], scorer: ScopedRank)? {
+        // A restricted key's statistics come from all of its rows, so these must all be read.
+        var reach = namespaces == nil ? wanted : RecallQuery(context: "")
+        reach.namespaces = namespaces
+        guard segmenter != nil, let rows = fewRows(inReachOf: reach) else { return nil }
+        // `ranking=compat` returns its scores, which must be those of v0.6.3.
+        let isExact = formula == .recall && namespaces == nil
+        let terms = try match.groups.map { group throws(StoreError) in
+            CountedTerm(forms: group, rows: isExact ? try matchCount(of: group) : try recentMatchCount(of: group))
+        }
+        let own = try ownRows()
+        guard let scanned = try scan(own.map { rows.filter($0.contains) } ?? rows, for: terms) else { return nil }
+        let all = try textTotals()
+        let scorer = ScopedRank(
+            rowCount: own?.count ?? all.rows, averageLength: own?.averageLength ?? all.averageLength,
+            matchCounts: own == nil ? terms.map(\.rows) : terms.indices.map(scanned.rowCount))
+        return (scanned.texts, scorer)
     }
 
     private static func keep(_ count: Int, of matches: inout [ScoredMatch]) {
@@ -81,17 +117,13 @@ extension StoreReader {
         // A concurrent recall may have changed a row's tier and expiry since the snapshot, so only SQL checks those.
         var lasting = wanted
         lasting.tier = nil
-        // Building the filter may scan every namespace, so it is deferred until there are more matches than namespaces.
-        var filter = RowFilter?.none
-        var unfilteredCount = settled.directory.namespaces.count
+        let filter = RowFilter(lasting, now: "", directory: settled.directory)
         let bonuses = formula == .recall ? Self.tierBonuses : Self.tierBonuses.map { _ in 0 }
         return { row in
             guard let packed = settled[row] else { return ScopedRank.RowInfo() }
-            unfilteredCount -= 1
-            if filter == nil, unfilteredCount < 0 { filter = RowFilter(lasting, now: "", directory: settled.directory) }
             let bonusMax = packed.scoreBound.scoreMax(nowSeconds: nowSeconds) + bonuses[Int(packed.tier)]
             return ScopedRank.RowInfo(
-                mayPass: filter?.passes(packed) ?? true, length: packed.length,
+                mayPass: filter.passes(packed), length: packed.length,
                 bonusMax: bonusMax + Self.roundingError)
         }
     }

@@ -86,7 +86,7 @@ extension StoreReader {
     private func defaultCandidates(
         _ query: RecallQuery, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool, now: String
     ) throws(StoreError) -> [RecallCandidate] {
-        let filter = RowFilter(query, now: now, directory: view.directory)
+        let filter = narrowedFilter(for: query, view, now: now)
         let constraint = timeConstraint(query, now: now)
         var downweighted = constraint == nil ? [] : TimeConstraint.relativeWords(in: query.context)
         let foreign = query.isMultilingual ? NonEnglishQuery.contentWords(of: query.context) : nil
@@ -146,14 +146,25 @@ extension StoreReader {
         let share = view.selectivity(filter)
         let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * share))
         let terms = RecallTerms(query.context, segmenter)
-        var counted = try counted(terms, view.directory)
+        var counted = try counted(terms, view)
         for (offset, term) in terms.terms.enumerated() where downweighted.contains(term.word) {
             counted[offset].weight *= Weights.relativeWord
         }
         let phrases = counted.sorted { $0.rows < $1.rows }.filter { !$0.forms.isEmpty }
         guard share > 0, !phrases.isEmpty else { return WordScores() }
         let rare = rareTerms(phrases, rowsMax: rowsMax)
-        var found = try ranks(rare, view, filter, wanted: wanted)
+        let scanned = try fewRows(passing: filter, view).flatMap { rows throws(StoreError) in
+            try scan(rows, for: phrases, readAnyway: near.count)
+        }
+        let length = scanned == nil ? 1 : try averageTextLength()
+        func bestRanks(_ words: [CountedTerm], _ join: FullTextQuery.Join = .any) throws(StoreError) -> [Int64: Double]
+        {
+            guard let scanned else { return try ranks(words, joinedBy: join, view, filter, wanted: wanted) }
+            var best = BestRows(countMax: wanted)
+            for (row, rank) in scanned.ranks(by: words, joinedBy: join, averageLength: length) { best.add(row, rank) }
+            return best.scores
+        }
+        var found = try bestRanks(rare)
         var byAll = rare.count == phrases.count ? found : nil
         // Without a query vector, only the remaining terms can distinguish an old row from the many others that contain
         // its rarest terms.
@@ -161,13 +172,13 @@ extension StoreReader {
             Double(phrases[0].rows) * share > Double(Bounds.scored) || (byAll == nil && found.count >= wanted)
         if query.vector == nil, isCrowded, phrases.count > 1 {
             let together = conjunctionTerms(phrases, view, share: share)
-            found.merge(try ranks(together, joinedBy: "AND", view, filter, wanted: wanted), uniquingKeysWith: max)
+            found.merge(try bestRanks(together, .all), uniquingKeysWith: max)
         }
         // The rare terms may occur only in rows that are filtered out. With a query vector one match is enough, because
         // vector search finds the rows that have the common terms.
         let enough = query.vector == nil ? Int(StoreReader.limit(query.limit)) : 1
         if byAll == nil, found.count < enough || !rareOnesSuffice {
-            byAll = try ranks(phrases, view, filter, wanted: wanted)
+            byAll = try bestRanks(phrases)
         }
         var scores = WordScores(ranks: byAll ?? [:])
         // If there are fewer than `wanted` matches, they are already all the rows that contain any term.
@@ -176,7 +187,12 @@ extension StoreReader {
             let best = found.keys.sorted { (found[$0] ?? 0, $0) > (found[$1] ?? 0, $1) }
             let rows = (Array(near.enumerated()) + Array(best.enumerated())).sorted { $0.offset < $1.offset }
             let unranked = rows.map(\.element).filter { scores.ranks[$0] == nil }
-            scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
+            if let all = scanned?.ranks(by: phrases, averageLength: length) {
+                let candidates = Set(unranked)
+                for (row, rank) in all where candidates.contains(row) { scores.ranks[row] = rank }
+            } else {
+                scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
+            }
             scores.ranks.merge(found, uniquingKeysWith: max)
         }
         scores.allTermsScore = counted.allTermsScore
@@ -199,31 +215,28 @@ extension StoreReader {
     /// Returns the best-scoring rows that match the terms and pass the filter. If there are very many, only the newest
     /// are scored.
     private func ranks(
-        _ words: [CountedTerm], joinedBy join: String = "OR", _ view: RecallView, _ filter: RowFilter, wanted: Int
+        _ words: [CountedTerm], joinedBy join: FullTextQuery.Join, _ view: RecallView, _ filter: RowFilter,
+        wanted: Int
     ) throws(StoreError) -> [Int64: Double] {
-        let statement = try database.statement(
-            """
-            SELECT rowid, word_rank(memories_fts) FROM memories_fts WHERE memories_fts MATCH ?1 AND row_passes(rowid)
-            ORDER BY rowid DESC
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, words.map { "(\($0.query))" }.joined(separator: " \(join) "))
-        let length = try ownRows()?.averageLength
-        return try database.rowPredicate.with({ view.directory.packed($0).map(filter.passes) ?? false }) {
+        let query = PhraseQuery(groups: words.map(\.forms), join: join)
+        let settled = snapshotRowCache
+        let scorer = database.wordRank
+        var best = BestRows(countMax: wanted)
+        var left = max(wanted, Bounds.scored)
+        try scorer.with(words.map(\.ranked), segmenter, averageLength: try averageTextLength()) {
             () throws(StoreError) in
-            try database.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
-                () throws(StoreError) in
-                if let settled = snapshotRowCache { database.wordRank.knownLength = { settled[$0]?.length } }
-                var best = BestRows(countMax: wanted)
-                var left = max(wanted, Bounds.scored)
-                while left > 0, try statement.step() {
-                    left -= 1
-                    best.add(statement.int64(0), statement.double(1))
-                    database.wordRank.pruningThreshold = best.least
+            try eachMatch(of: query, where: { view.directory.packed($0).map(filter.passes) ?? false }) {
+                (row, occurrences) throws(StoreError) in
+                // Shorter rows score higher, so length 0 gives an upper bound without a lookup.
+                if scorer.rank(occurrences, length: 0) > best.least {
+                    best.add(
+                        row, scorer.rank(occurrences, length: try textLength(of: row, known: settled?[row]?.length)))
                 }
-                return best.scores
+                left -= 1
+                return left > 0
             }
         }
+        return best.scores
     }
 
     /// Scores the given rows in order by reading their text, until `Bounds.textBytes` is used up. Rows that contain no
@@ -231,7 +244,7 @@ extension StoreReader {
     private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-        let length = try ownRows()?.averageLength
+        let length = try averageTextLength()
         return try database.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
             () throws(StoreError) in
             var ranks: [Int64: Double] = [:]
@@ -257,61 +270,6 @@ extension StoreReader {
             return total <= rowsMax
         }.count
         return Array(words.prefix(max(1, count)))
-    }
-
-    private func counted(_ terms: RecallTerms, _ directory: RowDirectory) throws(StoreError) -> [CountedTerm] {
-        let reach = namespaces.map { RowFilter($0, directory: directory) }
-        return try terms.counted(segmenter) { (terms) throws(StoreError) in
-            try terms.map { (term) throws(StoreError) in try count(term, directory, within: reach) }
-        }
-    }
-
-    /// Returns the index token for a form, or nil if the form has several tokens and needs a phrase query.
-    private func indexed(_ form: String) -> String? {
-        if form.utf8.allSatisfy({ ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x30 && $0 <= 0x39) }) { return form }
-        guard let words = segmenter?.words(of: form), words.count == 1 else { return nil }
-        return String(decoding: words[0], as: UTF8.self)
-    }
-
-    private func count(_ term: RecallTerms.Term, _ directory: RowDirectory) throws(StoreError) -> CountedTerm {
-        let store = DocumentFrequencyCache.StoreSize(rows: directory.count, allocatedRowCount: Int(allocatedRowCount))
-        var rows = 0
-        var present: [String] = []
-        for form in term.forms {
-            let count = try index.documentFrequencies.rows(of: form, in: store) { () throws(StoreError) in
-                if let word = indexed(form) { return try rowCount(ofWord: word) }
-                return try rowCount(of: "\"\(form)\"", in: directory)
-            }
-            if count > 0 {
-                present.append(form)
-                rows = count
-            }
-        }
-        var counted = CountedTerm(forms: present, rows: rows)
-        if present.count > 1 {
-            // Count with a query instead of summing, because one row often contains several forms.
-            counted.rows = try index.documentFrequencies.rows(of: counted.query, in: store) { () throws(StoreError) in
-                try rowCount(of: counted.query, in: directory)
-            }
-        }
-        counted.weight = Self.weight(ofWordIn: counted.rows, of: store.rows)
-        return counted
-    }
-
-    /// Computes a term's weight from only the namespaces that the API key may read. Weights from the whole store would
-    /// let a restricted key infer from its scores which words other namespaces contain.
-    private func count(
-        _ term: RecallTerms.Term, _ directory: RowDirectory, within reach: RowFilter?
-    ) throws(StoreError) -> CountedTerm {
-        var counted = try count(term, directory)
-        guard let reach, let total = reach.namespaceRows(directory), total < directory.count else { return counted }
-        let own =
-            counted.forms.isEmpty
-            ? 0 : try countReadableRows(matching: counted.query, directory, reach, limit: Bounds.ownRows)
-        if own == 0 { counted.forms = [] }
-        let rows = own < Bounds.ownRows ? own : max(own, counted.rows * total / directory.count)
-        counted.weight = Self.weight(ofWordIn: rows, of: total)
-        return counted
     }
 
     static func weight(ofWordIn rows: Int, of total: Int) -> Double {

@@ -1,44 +1,91 @@
 /// Document frequencies: the number of rows that contain a term.
 ///
-/// The counts are FTS5's own statistics, read through a temporary `fts5vocab` table. A lookup scans the term's posting
-/// list, so use it only for terms in a query.
+/// A count scans the term's posting list, so use it only for terms in a query.
 extension StoreReader {
-    /// Returns the number of rows that contain this token, including expired rows.
-    func rowCount(ofWord word: String) throws(StoreError) -> Int {
-        let statement = try database.statement("SELECT doc FROM temp.recall_words WHERE term = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, word)
-        return try statement.step() ? Int(statement.int64(0)) : 0
+    /// Counts the rows that contain each term, and gives it its weight.
+    ///
+    /// For an API key that is restricted to some namespaces, only those count. Weights from the whole store would let
+    /// it infer from its scores which words other namespaces contain.
+    func counted(_ terms: RecallTerms, _ view: RecallView) throws(StoreError) -> [CountedTerm] {
+        let directory = view.directory
+        let reach = namespaces.map { RowFilter($0, directory: directory) }
+        return try terms.counted(segmenter) { (terms) throws(StoreError) in
+            var counted = try terms.map { (term) throws(StoreError) in try count(term, directory) }
+            guard let reach, let total = reach.namespaceRows(directory), total < directory.count else { return counted }
+            let scanned = try fewRows(passing: reach, view).flatMap {
+                rows throws(StoreError) in try scan(rows, for: counted)
+            }
+            let isReadable: (Int64) -> Bool = { directory.packed($0).map(reach.passes) ?? false }
+            for (offset, term) in counted.enumerated() {
+                var own = scanned?.rowCount(ofTerm: offset) ?? 0
+                if scanned == nil, !term.forms.isEmpty {
+                    own = try matchCount(of: term.forms, where: isReadable, limit: Bounds.ownRows)
+                }
+                if own == 0 { counted[offset].forms = [] }
+                let rows = own < Bounds.ownRows ? own : max(Bounds.ownRows, term.rows * total / directory.count)
+                counted[offset].weight = Self.weight(ofWordIn: rows, of: total)
+            }
+            return counted
+        }
     }
 
-    /// Counts or estimates the rows that match a query, including expired rows.
+    /// Like `matchCount`, but the count of common phrases may be that of an earlier request.
+    func recentMatchCount(of phrases: [String]) throws(StoreError) -> Int {
+        let rows = index.state.withLock { $0.directory.count }
+        let store = DocumentFrequencyCache.StoreSize(rows: rows, allocatedRowCount: Int(allocatedRowCount))
+        return try index.documentFrequencies.rows(of: PhraseQuery(groups: [phrases]).expression, in: store) {
+            () throws(StoreError) in try matchCount(of: phrases)
+        }
+    }
+
+    /// Whether a form is one token of the index.
+    private func isOneToken(_ form: String) -> Bool {
+        form.utf8.allSatisfy { ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x30 && $0 <= 0x39) }
+            || segmenter?.words(of: form).count == 1
+    }
+
+    private func count(_ term: RecallTerms.Term, _ directory: RowDirectory) throws(StoreError) -> CountedTerm {
+        let store = DocumentFrequencyCache.StoreSize(rows: directory.count, allocatedRowCount: Int(allocatedRowCount))
+        var sum = 0
+        var present: [String] = []
+        for form in term.forms {
+            let count = try index.documentFrequencies.rows(of: form, in: store) { () throws(StoreError) in
+                isOneToken(form) ? try matchCount(of: [form]) : try rowCount(of: [form], in: directory)
+            }
+            if count > 0 {
+                present.append(form)
+                sum += count
+            }
+        }
+        var counted = CountedTerm(forms: present, rows: sum)
+        if present.count > 1 {
+            // Count with a query instead of summing, because one row often contains several forms.
+            let key = PhraseQuery(groups: [present]).expression
+            counted.rows = try index.documentFrequencies.rows(of: key, in: store) { () throws(StoreError) in
+                sum < Bounds.walk ? try matchCount(of: present) : try rowCount(of: present, in: directory)
+            }
+        }
+        counted.weight = Self.weight(ofWordIn: counted.rows, of: store.rows)
+        return counted
+    }
+
+    /// Counts or estimates the rows that contain one of the phrases, including expired rows.
     /// - Parameters:
-    ///   - query: an FTS5 query.
     ///   - directory: the directory of all rows.
     ///   - countedMax: only this many of the newest matches are counted. The total is extrapolated from their density.
     func rowCount(
-        of query: String, in directory: RowDirectory, countedMax: Int = Bounds.walk
+        of phrases: [String], in directory: RowDirectory, countedMax: Int = Bounds.walk
     ) throws(StoreError) -> Int {
-        let statement = try database.statement(
-            """
-            SELECT count(*), min(rowid)
-            FROM (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 ORDER BY rowid DESC LIMIT ?2)
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, query)
-        try statement.bind(2, Int64(countedMax))
-        guard try statement.step() else { return 0 }
-        let count = Int(statement.int64(0))
+        var count = 0
+        var oldest: Int64 = 0
+        try eachMatch(of: PhraseQuery(groups: [phrases])) { row, _ in
+            count += 1
+            oldest = row
+            return count < countedMax
+        }
         guard count >= countedMax else { return count }
         let total = directory.count
-        let walked = max(count, directory.count(from: statement.int64(1)))
+        let walked = max(count, directory.count(from: oldest))
         return max(count, min(total, count * total / walked))
-    }
-}
-
-extension Database {
-    /// Creates the temporary vocabulary table that recall needs on a read connection.
-    func prepareForRecall() throws(StoreError) {
-        try execute("CREATE VIRTUAL TABLE IF NOT EXISTS temp.recall_words USING fts5vocab(main, memories_fts, row)")
     }
 }

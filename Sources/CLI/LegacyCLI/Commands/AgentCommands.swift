@@ -9,7 +9,13 @@ enum AgentCommands {
         otherwise: listAgents.handler)
 
     private static let listAgents = Subcommand("list", "List the registered agents") { call in
-        let rows = try await call.store().get("/api/v1/agents").rows("agents")
+        let store = try await call.store()
+        var (rows, hasMore) = ([JSONValue](), true)
+        while hasMore {
+            let page = try await store.get("/api/v1/agents", [("offset", rows.isEmpty ? nil : "\(rows.count)")])
+            rows += page.rows("agents")
+            hasMore = page["truncated"] == true
+        }
         let table = call.table(
             rows.map { $0.adding("can", .string($0.texts("capabilities").joined(separator: ","))) },
             ["AGENT": "agent_id", "TYPE": "agent_type", "LAST SEEN": "last_seen_at", "CAPABILITIES": "can"],

@@ -81,7 +81,8 @@ enum AgentDescriptions {
     static let approvals: [RouteDescription] = [
         RouteDescription(
             "GET /api/v1/agents", "listAgents", "List the registered agents",
-            responses: [200: ["agents": .list(known), "count": .count]]),
+            query: ["limit?": .count, "offset?": .count],
+            responses: [200: ["agents": .list(known), "count": .count, "total?": .count, "truncated?": .flag]]),
         RouteDescription(
             "POST /api/v1/agents", "registerAgent", "Register an agent", body: agent,
             responses: [201: agent.adding(["id": .text, "registered": .flag])]),

@@ -13,10 +13,12 @@ enum ApprovalRoutes {
     ]
 
     private static func agents(_ call: RouteCall) async throws -> APIResponse {
-        let found = try await call.operations.agents(call.caller)
-        return try await call.response(
-            ["count": .count(found.value.count)], lists: ["agents": ListMember(found.value) { $0.json }],
-            at: found.stamp)
+        let offset = try call.query.unsigned("offset") ?? 0
+        let found = try await call.operations.agents(limit: call.query.unsigned("limit"), offset: offset, call.caller)
+        let (agents, total) = found.value
+        var fields: JSONValue = ["count": .count(agents.count)]
+        if total - agents.count > offset { fields = fields.adding("total", .count(total)).adding("truncated", true) }
+        return try await call.response(fields, lists: ["agents": ListMember(agents) { $0.json }], at: found.stamp)
     }
 
     private static func registerAgent(_ call: RouteCall) async throws -> APIResponse {

@@ -15,7 +15,8 @@ enum Resource: Hashable {
     private static let uriBytesMax = 8_192
 
     /// Parses a URI. Slashes in a namespace may be escaped or not, because clients expand templates both ways.
-    init?(uri: String) {
+    /// - Parameter isCursor: Accepts any name, because an imported namespace may be one that validation refuses.
+    init?(uri: String, isCursor: Bool = false) {
         guard uri.hasPrefix(Self.scheme), uri.utf8.count <= Self.uriBytesMax else { return nil }
         let parts = Array(uri.utf8.dropFirst(Self.scheme.count)).split(separator: UInt8(ascii: "/"), maxSplits: 1)
         guard let kind = parts.first, let name = parts.count == 2 ? PercentEncoding.decoded(parts[1]) : "" else {
@@ -24,8 +25,8 @@ enum Resource: Hashable {
         switch String(decoding: kind, as: UTF8.self) {
         case "memories" where Validation.id(name) == nil: self = .memory(id: name)
         case "namespaces" where name.isEmpty: self = .namespaces
-        case "namespaces" where Validation.namespace(name) == nil: self = .namespace(name)
-        case "standards" where Validation.namespace(name) == nil: self = .standard(namespace: name)
+        case "namespaces" where isCursor || Validation.namespace(name) == nil: self = .namespace(name)
+        case "standards" where isCursor || Validation.namespace(name) == nil: self = .standard(namespace: name)
         default: return nil
         }
     }

@@ -15,14 +15,24 @@ struct ResourceReader: Sendable {
     /// Individual memories are too numerous, and are reached through URI templates.
     /// - Parameter cursor: The last URI of the previous page.
     func list(after cursor: String?) async throws -> JSONValue {
-        var all = [(uri: Resource.namespaces.uri, name: "namespaces")]
-        all += try await operations.namespaces(caller).value.map {
-            (Resource.namespace($0.namespace).uri, $0.namespace)
+        var rest: [(uri: String, name: String)] = []
+        var (lastNamespace, lastStandard) = (String?.some(""), "")
+        switch cursor.flatMap({ Resource(uri: $0, isCursor: true) }) {
+        case nil, .memory: rest.append((Resource.namespaces.uri, "namespaces"))
+        case .namespaces: break
+        case .namespace(let name): lastNamespace = name
+        case .standard(let name): (lastNamespace, lastStandard) = (nil, name)
         }
-        all += try await operations.namespacesWithStandard(caller).value.map {
-            (Resource.standard(namespace: $0).uri, "standard of \($0)")
+        // One row more than a page shows whether another page follows.
+        let limit = Self.pageMax + 1
+        if let lastNamespace {
+            let names = try await operations.namespaceNames(after: lastNamespace, limit: limit, caller).value
+            for name in names { rest.append((Resource.namespace(name).uri, name)) }
         }
-        let rest = all.filter { $0.uri > cursor ?? "" }.sorted { $0.uri < $1.uri }
+        if rest.count < limit {
+            let names = try await operations.namespacesWithStandard(after: lastStandard, limit: limit, caller).value
+            for name in names { rest.append((Resource.standard(namespace: name).uri, "standard of \(name)")) }
+        }
         let rows = rest.prefix(Self.pageMax).map { row -> JSONValue in
             ["mimeType": "application/json", "name": .string(row.name), "uri": .string(row.uri)]
         }
@@ -51,7 +61,11 @@ struct ResourceReader: Sendable {
                 guard case .notFound = error.reason else { throw error }
                 return nil
             }
-        case .namespaces: return ["namespaces": .array(try await operations.namespaces(caller).value.map(\.json))]
+        case .namespaces:
+            let all = try await operations.namespaces(caller).value
+            let rows = JSONValue.leading(all) { $0.json }
+            let result: JSONValue = ["namespaces": .array(rows)]
+            return result.markingCut(to: rows.count, of: all.count, as: "total_namespaces")
         case .namespace(let name):
             let arguments = JSONObject([("namespace", .string(name)), ("format", "json"), ("limit", 50)])
             let call = ToolCall(arguments: arguments, caller: caller, operations: operations)

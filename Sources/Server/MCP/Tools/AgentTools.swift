@@ -23,7 +23,9 @@ enum AgentTools {
     }
 
     static let agents = Tool("agent_list", .reads, "List the registered agents.") { call in
-        .counted("agents", try await call.operations.agents(call.caller).value.map(\.json))
+        let (agents, total) = try await call.operations.agents(call.caller).value
+        let rows = JSONValue.leading(agents) { $0.json }
+        return JSONValue.counted("agents", rows).markingCut(to: rows.count, of: total, as: "total")
     }
 
     static let notify = Tool(
@@ -73,7 +75,7 @@ enum AgentTools {
         input.agentFilter = call.name("agent_filter")
         // In v0.6.3, the HTTP route registers an unknown caller, but the tool rejects it.
         let agent = call.caller.name ?? "anonymous"
-        guard try await call.operations.agents(call.caller).value.contains(where: { $0.agentID == agent }) else {
+        guard try await call.operations.agents(id: agent, call.caller).value.total > 0 else {
             throw CallFailure("agent \"\(agent)\" is not registered; call memory_agent_register first")
         }
         let made = try await call.operations.subscribe(input, call.caller).value

@@ -34,6 +34,26 @@ extension JSONValue {
         return result
     }
 
+    /// The size of the rows of a list without pages, as compact JSON. Indented, they take about twice as much.
+    private static let unpagedBytesMax = 1 << 20
+
+    /// Converts the first rows of a list that has no pages, as many as fit in a result.
+    static func leading<Row>(_ rows: [Row], _ convert: (Row) -> JSONValue) -> [JSONValue] {
+        var (kept, bytes) = ([JSONValue](), 0)
+        for row in rows {
+            let value = convert(row)
+            bytes += value.encoded().count
+            guard bytes <= unpagedBytesMax else { break }
+            kept.append(value)
+        }
+        return kept
+    }
+
+    /// Adds `truncated`, and the total under `key`, if the result has fewer rows than the total.
+    func markingCut(to count: Int, of total: Int, as key: String) -> JSONValue {
+        count < total ? adding(key, .count(total)).adding("truncated", true) : self
+    }
+
     /// Cuts the content of a memory, or the payload of a message.
     private func cuttingText(to count: Int) -> JSONValue {
         let key = self["content"] == nil ? "payload" : "content"

@@ -29,10 +29,16 @@ extension MemoryOperations {
         return committed.with(id)
     }
 
-    /// Lists the registered agents that are visible to the caller.
-    public func agents(_ caller: Caller) async throws(OperationError) -> Stamped<[AgentRegistration]> {
-        try await query("agents", caller) { (reader, now) throws(StoreError) in
-            try reader.restricted(to: nil).agents(now: now.text).filter { caller.canSee(agent: $0.agentID) }
+    /// Returns one page of the registered agents that are visible to the caller, and the number on all pages.
+    /// - Parameter agentID: If set, only this agent.
+    public func agents(
+        id agentID: String? = nil, limit: Int? = nil, offset: Int = 0, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(agents: [AgentRegistration], total: Int)> {
+        let own = caller.permit.flatMap { $0.may(.read, in: "_agents") ? nil : $0.key.agentID }
+        return try await query("agents", caller) { (reader, now) throws(StoreError) in
+            if let agentID, !caller.canSee(agent: agentID) { return (agents: [], total: 0) }
+            return try reader.restricted(to: nil)
+                .agents(agentID ?? own, limit: limit ?? StoreReader.limitMax, offset: offset, now: now.text)
         }
     }
 

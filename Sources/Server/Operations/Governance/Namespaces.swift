@@ -13,6 +13,15 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns one page of the names of the namespaces that have live memories, in byte order.
+    public func namespaceNames(
+        after cursor: String, limit: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[String]> {
+        try await query("namespace names", caller) { (reader, now) throws(StoreError) in
+            try reader.namespaceNames(after: cursor, limit: limit, now: now.text)
+        }
+    }
+
     /// Returns the namespace tree with memory counts, optionally limited to the subtree at `prefix`.
     public func taxonomy(
         prefix: String?, depth: Int?, limit: Int?, _ caller: Caller

@@ -1,0 +1,103 @@
+/// The namespaces of a `RowDirectory`, numbered from 1 in order of first use.
+///
+/// A store may have a namespace for each agent, so lookups are binary searches, and a change copies only a small part
+/// of the table while a read holds a copy.
+struct NamespaceTable: Sendable {
+    struct Entry: RowValue {
+        static let vacant = Entry(number: 0, name: "", hash: 0)
+        var isVacant: Bool { number == 0 }
+
+        let number: UInt32
+        let name: String
+        /// The name's `hashValue`, which canonically equivalent names share.
+        fileprivate let hash: Int
+        var rows = 0
+        /// The highest row number in the namespace.
+        var last: Int64 = 0
+    }
+
+    private var entries = RowChunks<Entry>()
+    private var byBytes = SortedNumbers()
+    /// Equal hashes are in order of number, so no result depends on the process's hash seed.
+    private var byHash = SortedNumbers()
+    private(set) var hasOnlyASCIINames = true
+    /// Called for each entry that is read. Tests count work with it.
+    var onVisit: (@Sendable () -> Void)?
+
+    var count: Int { entries.count }
+
+    subscript(number: UInt32) -> Entry {
+        get {
+            onVisit?()
+            return entries[Int64(number)] ?? .vacant
+        }
+        set { entries.set(Int64(number), newValue) }
+    }
+
+    /// Returns the number of the namespace with exactly these bytes.
+    func number(of name: String) -> UInt32? { candidates(for: name).first { self[$0].name.hasSameBytes(as: name) } }
+
+    /// Returns the non-empty namespace that is canonically equivalent to `name`, or `name` itself if there is none.
+    func name(equivalentTo name: String) -> String {
+        // Swift's `==` compares strings by Unicode canonical equivalence.
+        let used = candidates(for: name).map { self[$0] }.filter { $0.rows > 0 && $0.name == name }
+        return used.contains { $0.name.hasSameBytes(as: name) } ? name : used.first?.name ?? name
+    }
+
+    /// Returns the numbers of the namespaces in any of the ranges, ascending and without duplicates.
+    func numbers(in ranges: [NamespaceRange]) -> [UInt32] {
+        var found = ranges.compactMap { number(of: $0.root) }
+        for range in ranges where range.isSubtree {
+            // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
+            let (start, end) = (range.root + "/", range.root + "0")
+            found += byBytes.numbers(after: { precedes($0, start) }, through: { precedes($0, end) })
+        }
+        found.sort()
+        return found.indices.filter { $0 == 0 || found[$0] != found[$0 - 1] }.map { found[$0] }
+    }
+
+    /// Returns the namespace's number, and adds the namespace if it is new.
+    mutating func add(_ name: String) -> UInt32 {
+        if let known = number(of: name) { return known }
+        let entry = Entry(number: UInt32(count + 1), name: name, hash: name.hashValue)
+        self[entry.number] = entry
+        if !ComposedText.isASCII(name) { hasOnlyASCIINames = false }
+        // The comparisons read this copy, because `self` is being changed.
+        let known = (entries: entries, onVisit: onVisit)
+        func other(_ number: UInt32) -> Entry {
+            known.onVisit?()
+            return known.entries[Int64(number)] ?? .vacant
+        }
+        byBytes.insert(entry.number) { other($0).name.utf8.lexicographicallyPrecedes(name.utf8) }
+        byHash.insert(entry.number) { other($0).hash <= entry.hash }
+        return entry.number
+    }
+
+    private func candidates(for name: String) -> [UInt32] {
+        let hash = name.hashValue
+        return byHash.numbers(after: { self[$0].hash < hash }, through: { self[$0].hash <= hash })
+    }
+
+    private func precedes(_ number: UInt32, _ name: String) -> Bool {
+        self[number].name.utf8.lexicographicallyPrecedes(name.utf8)
+    }
+}
+
+/// One namespace, or a namespace and all below it. Names are compared byte by byte.
+struct NamespaceRange {
+    var root: String
+    var isSubtree = false
+
+    /// Returns the namespaces that both ranges contain. Two ranges are either nested or disjoint.
+    func intersection(_ other: NamespaceRange) -> NamespaceRange? {
+        if root.hasSameBytes(as: other.root) { return isSubtree ? other : self }
+        if isSubtree, other.root.utf8.starts(with: (root + "/").utf8) { return other }
+        return other.isSubtree && root.utf8.starts(with: (other.root + "/").utf8) ? self : nil
+    }
+
+    /// Returns the namespaces that both lists contain, where nil stands for all namespaces.
+    static func intersection(_ first: [NamespaceRange]?, _ second: [NamespaceRange]?) -> [NamespaceRange]? {
+        guard let first, let second else { return first ?? second }
+        return first.flatMap { range in second.compactMap { range.intersection($0) } }
+    }
+}

@@ -1,0 +1,46 @@
+/// Numbers in an order that the caller defines, stored in short runs.
+///
+/// It has value semantics with copy-on-write per run, so an insertion copies one run while a read holds a copy.
+struct SortedNumbers: Sendable {
+    private static let runLengthMax = 512
+
+    /// No run is empty.
+    private(set) var runs: [[UInt32]] = []
+
+    /// Inserts a number after all those for which `isBefore` holds, which must be a prefix of the order.
+    mutating func insert(_ number: UInt32, after isBefore: (UInt32) -> Bool) {
+        guard !runs.isEmpty else { return runs.append([number]) }
+        let (run, offset) = position(after: isBefore)
+        runs[run].insert(number, at: offset)
+        guard runs[run].count > Self.runLengthMax else { return }
+        let half = Self.runLengthMax / 2
+        runs.insert(Array(runs[run].suffix(half)), at: run + 1)
+        runs[run].removeLast(half)
+    }
+
+    /// Returns the numbers for which `isBeforeEnd` holds and `isBeforeStart` does not, in order.
+    func numbers(after isBeforeStart: (UInt32) -> Bool, through isBeforeEnd: (UInt32) -> Bool) -> [UInt32] {
+        guard !runs.isEmpty else { return [] }
+        let (start, end) = (position(after: isBeforeStart), position(after: isBeforeEnd))
+        var found: [UInt32] = []
+        for run in start.run...end.run {
+            found += runs[run][(run == start.run ? start.offset : 0)..<(run == end.run ? end.offset : runs[run].count)]
+        }
+        return found
+    }
+
+    private func position(after isBefore: (UInt32) -> Bool) -> (run: Int, offset: Int) {
+        let run = Self.prefixLength(of: runs.count - 1) { isBefore(runs[$0 + 1][0]) }
+        return (run, Self.prefixLength(of: runs[run].count) { isBefore(runs[run][$0]) })
+    }
+
+    /// Finds by binary search how many of the first `count` indexes satisfy `holds`.
+    private static func prefixLength(of count: Int, where holds: (Int) -> Bool) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if holds(middle) { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}
