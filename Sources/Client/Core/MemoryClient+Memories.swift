@@ -72,6 +72,8 @@ public struct RecallManner: Hashable, Sendable {
     public var quotes: Bool
     /// How far the user's clock is ahead of UTC, for words such as *yesterday*. Without it, days are those of UTC.
     public var utcOffsetMinutes: Int?
+    /// The lowest `MemoryRecord.relevance` of a result, from 0 to 1. 0.33 suits the default model.
+    public var minScore: Double?
     public init(
         ranking: String? = nil, explains: Bool = false, touches: Bool = true, reachesSubtree: Bool = false,
         reranks: Bool? = nil, quotes: Bool = false
@@ -89,6 +91,7 @@ public struct RecallManner: Hashable, Sendable {
         if explains { query.add("explain", "true") }
         if !touches { query.add("touch", "false") }
         query.add("utc_offset_minutes", utcOffsetMinutes)
+        query.add("min_score", minScore?.description)
         if quotes { query.add("snippet", "true") }
         if let reranks { query.add("rerank", reranks ? "true" : "false") }
     }
@@ -198,7 +201,9 @@ extension MemoryClient {
         let result = try await send(read("/api/v1/recall" + query.text, consistency), first: first)
         // Every release has `subtree` in a recall, and none confirms it.
         filter.reachesSubtree = false
-        return try page(from: result, member: "memories", filter)
+        let found = try page(from: result, member: "memories", filter)
+        guard manner.minScore != nil, found.memories.contains(where: { $0.relevance == nil }) else { return found }
+        throw unexpectedResponse(result, "the node is too old for min_score; upgrade it")
     }
 
     /// Deletes a memory, or queues the deletion if a policy requires approval.
@@ -261,7 +266,7 @@ extension MemoryClient {
     }
 
     /// Returns the JSON object of a successful response, and throws for any other response.
-    nonisolated func object(_ result: Answer) throws(ClientError) -> JSONObject {
+    package nonisolated func object(_ result: Answer) throws(ClientError) -> JSONObject {
         let response = result.response
         guard (200..<300).contains(response.status) else {
             guard response.isFromMneme else { throw unexpectedResponse(result, response.nonMnemeMessage) }

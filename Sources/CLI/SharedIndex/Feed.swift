@@ -1,0 +1,74 @@
+import Client
+import JSON
+
+/// The two routes of a cluster that the shared index uses.
+package struct Feed: Sendable {
+    /// A text as the cluster searches for it.
+    package struct Query: Sendable {
+        var model: String?
+        /// The vector as pgvector reads it, or nil if the cluster has no model.
+        package var vector: String?
+        var dimensions: Int
+        var words: [String]
+    }
+
+    private let client: MemoryClient
+
+    package init(_ client: MemoryClient) { self.client = client }
+
+    var endpoints: String { client.endpoints.map(\.description).joined(separator: ",") }
+
+    /// - Parameters:
+    ///   - position: Empty to start a copy.
+    ///   - waits: Whether the node waits up to a second for a change.
+    func page(
+        after position: String, withVectors: Bool, waits: Bool = false, limit: Int? = nil
+    )
+        async throws(IndexError) -> FeedPage
+    {
+        var query = QueryString()
+        query.add("after", position.isEmpty ? nil : position)
+        query.add("limit", limit)
+        query.add("vectors", withVectors ? nil : "false")
+        query.add("wait", waits ? 1 : nil)
+        let json = try await send(ClientRequest(method: "GET", target: "/api/v2/feed" + query.text))
+        guard let page = FeedPage(json, withVectors: withVectors)
+        else { throw IndexError("the feed of \(endpoints) lacks a field; use the same release on both sides") }
+        return page
+    }
+
+    /// Returns a minimal page, which tells the cluster's identity and its current log index.
+    func head() async throws(IndexError) -> FeedPage { try await page(after: "", withVectors: false, limit: 1) }
+
+    package func query(_ text: String) async throws(IndexError) -> Query {
+        let body: JSONValue = ["text": .string(text)]
+        let json = try await send(
+            ClientRequest(
+                method: "POST", target: "/api/v2/feed/query", body: body.encoded(),
+                idempotencyKey: IdempotencyKey.random()))
+        let numbers = json["vector"]?.arrayValue
+        return Query(
+            model: json["model"]?["name"]?.stringValue, vector: numbers.map { JSONValue.array($0).text },
+            dimensions: numbers?.count ?? 0, words: json["words"]?.arrayValue?.compactMap(\.stringValue) ?? [])
+    }
+
+    private func send(_ request: ClientRequest) async throws(IndexError) -> JSONValue {
+        do throws(ClientError) {
+            let answer = try await client.send(request)
+            guard answer.response.status == 200 else {
+                _ = try client.object(answer)
+                throw .unexpectedAnswer(endpoint: answer.endpoint, reason: "status \(answer.response.status)")
+            }
+            do {
+                return try JSONValue.parse(FeedPage.replacingNUL(in: answer.response.bodyBytes), depthMax: 256)
+            } catch {
+                throw .unexpectedAnswer(endpoint: answer.endpoint, reason: error.description)
+            }
+        } catch {
+            if case .refused(let endpoint, 404, _) = error {
+                throw IndexError("\(endpoint) has no feed; upgrade the cluster to the release of mneme-index")
+            }
+            throw IndexError("cannot read the cluster's feed: \(error)".replacing("\n  ", with: " "))
+        }
+    }
+}

@@ -1,0 +1,48 @@
+/// Waits until the index holds a cluster's writes up to a log index.
+package struct IndexWait {
+    private let database: Database
+    private let deadline: ContinuousClock.Instant
+
+    package init(_ database: Database, seconds: Int) {
+        self.database = database
+        deadline = .now + .seconds(seconds)
+    }
+
+    /// Waits for the cluster behind `feed`.
+    /// - Parameter index: Nil for every write that has been acknowledged.
+    package func run(_ feed: Feed, index: Int?, withVectors: Bool) async throws(IndexError) {
+        let head = try await feed.head()
+        try await run(index: index ?? head.index, withVectors: withVectors) { $0.identity == head.identity }
+    }
+
+    /// Waits for the source that `isWanted` selects.
+    package func run(index: Int, withVectors: Bool, _ isWanted: (Source) -> Bool) async throws(IndexError) {
+        while true {
+            let source = try Source.all(in: database).first(where: isWanted)
+            var problem = Self.problem(of: source, index: index)
+            let awaitsVectors = problem == nil && withVectors
+            if awaitsVectors, let source { problem = try missingVectors(of: source, index: index) }
+            guard let problem else { return }
+            guard .now < deadline else { throw IndexError("timed out, because \(problem)") }
+            await pause(seconds: awaitsVectors ? 0.25 : 0.02)
+        }
+    }
+
+    static func problem(of source: Source?, index: Int) -> String? {
+        let remedy = "check that `mneme-index run` is running, or raise --timeout"
+        guard let source else { return "the cluster is not in the index; \(remedy)" }
+        guard let complete = source.completeIndex else { return "the cluster is still being copied; \(remedy)" }
+        return complete < index ? "the index is complete through log index \(complete) of \(index); \(remedy)" : nil
+    }
+
+    private func missingVectors(of source: Source, index: Int) throws(IndexError) -> String? {
+        let vectors = try VectorExtension(database)
+        guard vectors.isUsable else { return vectors.advice }
+        guard source.model != nil else { return "the cluster has no model, and so no vectors; run: mneme model fetch" }
+        let hasVectors = source.vectorTable.map { "EXISTS (SELECT FROM \($0) v WHERE v.cluster = $1 AND v.id = m.id)" }
+        let missing = try database.run(
+            "SELECT id FROM mneme.memories m WHERE cluster = $1 AND version <= $2 AND NOT \(hasVectors ?? "false") LIMIT 1",
+            source.name, index)
+        return missing.rows.first.map { "the memory \($0[0]) has no vector yet; raise --timeout" }
+    }
+}

@@ -1,0 +1,138 @@
+import Foundation
+import TextFormats
+
+/// A cluster in the index: one row of `mneme.sources`. Its name is the column `cluster` of the other tables.
+package struct Source: Sendable {
+    /// How long a source must go unfed before a restored cluster may take its place. It is fed every second.
+    private static let takeoverSeconds = 5.0
+
+    package let name: String
+    let identity: String
+    let clusterName: String
+    package let endpoints: String
+    let position: String
+    package let completeIndex: Int?
+    /// The log index at which the cluster last had no further vectors to send.
+    let vectorsIndex: Int?
+    package let progress: Double?
+    package let model: String?
+    let modelNumber: Int?
+    package let lagSeconds: Double
+    let silentSeconds: Double
+
+    var vectorTable: String? { modelNumber.map(IndexSchema.vectorTable(number:)) }
+
+    /// A warning if nobody feeds this source, because deletions then do not reach its rows.
+    package var silenceWarning: String? {
+        guard silentSeconds > 60 else { return nil }
+        return "the rows of '\(name)' (\(endpoints)) have not been fed for over a minute; start its mneme-index, "
+            + "or if that cluster is gone, run: mneme-index remove \(name)"
+    }
+
+    /// Returns the sources, or only the one with this identity. A database without tables has none.
+    package static func all(in database: Database, identity: String? = nil) throws(IndexError) -> [Source] {
+        guard try IndexSchema.installedVersion(database) > 0 else { return [] }
+        return try database.run(
+            """
+            SELECT name, identity, cluster_name, endpoints, position, complete_index, vectors_index, progress, model,
+                model_number, extract(epoch FROM now() - complete_at), extract(epoch FROM now() - fed_at)
+            FROM mneme.sources WHERE $1::text IS NULL OR identity = $1 ORDER BY name
+            """, identity
+        ).rows.map { row in
+            Source(
+                name: row[0], identity: row[1], clusterName: row[2], endpoints: row[3], position: row[4],
+                completeIndex: row.integer(5), vectorsIndex: row.integer(6), progress: row.double(7),
+                model: row.values[8], modelNumber: row.integer(9), lagSeconds: max(0, row.double(10) ?? 0),
+                silentSeconds: row.double(11) ?? 0)
+        }
+    }
+
+    /// Gives a cluster its row, unless it has one. A restored cluster takes over the row of its original.
+    /// - Parameter wanted: The name that the operator chose.
+    static func register(
+        _ head: FeedPage, as wanted: String?, endpoints: String, in database: Database
+    )
+        async throws(IndexError)
+    {
+        let sources = try all(in: database)
+        if let known = sources.first(where: { $0.identity == head.identity }) {
+            guard wanted != nil, wanted != known.name else { return }
+            throw .permanent(
+                "this cluster is in the index as '\(known.name)'; use that name, or run: mneme-index remove \(known.name)"
+            )
+        }
+        let base = RestoredName.base(of: head.clusterName)
+        var originals = sources.filter {
+            base != head.clusterName && RestoredName.base(of: $0.clusterName) == base && $0.name == wanted ?? $0.name
+        }
+        if originals.count > 1 { originals.removeAll { $0.endpoints != endpoints } }
+        if originals.count == 1, try await originals[0].handOver(to: head, in: database) { return }
+        let isTaken = sources.contains { $0.name == wanted ?? base }
+        if isTaken, let wanted {
+            throw IndexError(
+                "the name '\(wanted)' belongs to another cluster; choose another --name, or if that cluster is gone, "
+                    + "run: mneme-index remove \(wanted)")
+        }
+        try database.run(
+            """
+            INSERT INTO mneme.sources (name, identity, cluster_name, endpoints) VALUES ($1, $2, $3, $4)
+            ON CONFLICT DO NOTHING
+            """, wanted ?? (isTaken ? "\(base)-\(head.identity.prefix(8))" : base), head.identity, head.clusterName,
+            endpoints)
+    }
+
+    /// Returns false if this source is still being fed, which means that the restored cluster runs beside it.
+    private func handOver(to head: FeedPage, in database: Database) async throws(IndexError) -> Bool {
+        await pause(seconds: Self.takeoverSeconds - max(0, silentSeconds))
+        return try database.run(
+            """
+            UPDATE mneme.sources SET identity = $2, cluster_name = $3, \(Self.rewinding)
+            WHERE identity = $1 AND fed_at <= now() - $4 * interval '1s'
+            """, identity, head.identity, head.clusterName, Self.takeoverSeconds
+        ).count == 1
+    }
+
+    private static let rewinding = "position = '', log_index = 0, complete_index = NULL, vectors_index = NULL"
+
+    /// Makes the next page start a copy, which writes only what differs.
+    package static func rewind(_ name: String, in database: Database) throws(IndexError) {
+        try require(name, in: database)
+        try database.run("UPDATE mneme.sources SET \(rewinding) WHERE name = $1", name)
+    }
+
+    /// Deletes a source with all of its rows.
+    package static func remove(_ name: String, in database: Database) throws(IndexError) {
+        try require(name, in: database)
+        try database.transaction { () throws(IndexError) in
+            let removed = try database.run("DELETE FROM mneme.sources WHERE name = $1 RETURNING model_number", name)
+            let vectors = removed.rows.compactMap { $0.integer(0) }.map(IndexSchema.vectorTable(number:))
+            for table in ["mneme.memories", "mneme.memory_links", "mneme.refused"] + vectors {
+                try database.run("DELETE FROM \(table) WHERE cluster = $1", name)
+            }
+        }
+    }
+
+    private static func require(_ name: String, in database: Database) throws(IndexError) {
+        guard try all(in: database).contains(where: { $0.name == name }) else {
+            throw IndexError("the index has no cluster named '\(name)'; `mneme-index status` lists them")
+        }
+    }
+
+    package func counts(in database: Database) throws(IndexError) -> (memories: Int, vectors: Int, refused: Int) {
+        (
+            try count("mneme.memories", in: database),
+            try vectorTable.map { table throws(IndexError) in try count(table, in: database) } ?? 0,
+            try count("mneme.refused", in: database)
+        )
+    }
+
+    func count(_ table: String, in database: Database) throws(IndexError) -> Int {
+        try database.run("SELECT count(*) FROM \(table) WHERE cluster = $1", name).rows.first?.integer(0) ?? 0
+    }
+}
+
+/// Sleeps. No task of this program is ever cancelled, because a signal ends the process.
+func pause(seconds: Double) async {
+    // Only cancellation throws.
+    try? await Task.sleep(for: .seconds(max(0, seconds)))
+}

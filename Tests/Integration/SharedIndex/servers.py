@@ -1,0 +1,202 @@
+"""A private PostgreSQL, nodes and indexers, for the tests and the benchmark of mneme-index.
+
+MNEME_BUILD names the directory of the executables, and POSTGRES_BIN that of PostgreSQL's (by default Debian's).
+"""
+
+import contextlib
+import glob
+import http.client
+import itertools
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TypeVar
+
+ROOT = Path(__file__).resolve().parents[3]
+BUILD = Path(os.environ.get("MNEME_BUILD", ROOT / ".build/debug")).resolve()
+TOOLS = os.environ.get("POSTGRES_BIN") or max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
+PASSWORD = "tiger-7-SECRET"
+Value = TypeVar("Value")
+numbers = itertools.count(1)
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return int(listener.getsockname()[1])
+
+
+def until(what: str, look: Callable[[], Value | None], seconds: float = 60) -> Value:
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        if found := look():
+            return found
+        time.sleep(0.05)
+    raise AssertionError(f"not within {seconds} s: {what}")
+
+
+def request(port: int, method: str, path: str, body: object = None) -> tuple[int, str]:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+        payload = None if body is None else json.dumps(body)
+        connection.request(method, path, payload, {"Content-Type": "application/json"})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+
+
+class Postgres:
+    """A server that asks for a password, and whose default collation is a language's."""
+
+    def __init__(self, *settings: str) -> None:
+        assert TOOLS, "PostgreSQL is not installed; run: apt-get install postgresql"
+        self.home, self.port, self.settings = Path(tempfile.mkdtemp(prefix="mneme-pg")), free_port(), settings
+        # PostgreSQL refuses to run as root.
+        self.user = "nobody" if os.getuid() == 0 else None
+        (self.home / "password").write_text(PASSWORD)
+        if self.user:
+            shutil.chown(self.home, self.user)
+            shutil.chown(self.home / "password", self.user)
+        self.environment = {name: value for name, value in os.environ.items() if not re.match("PG|MNEME_|XDG_", name)}
+        self.environment.update(
+            PGHOST="127.0.0.1", PGPORT=str(self.port), PGUSER="owner", PGPASSWORD=PASSWORD, PGCLIENTENCODING="UTF8",
+            HOME=str(self.home), PATH=f"{BUILD}:{TOOLS}:{os.environ['PATH']}")
+        self.control(
+            "initdb", "--username=owner", "--pwfile=password", "--auth=scram-sha-256", "--encoding=UTF8", "--no-sync",
+            "--locale=C", "--locale-provider=icu", "--icu-locale=en")
+        self.start()
+
+    def control(self, tool: str, *arguments: str) -> None:
+        command = [f"{TOOLS}/{tool}", f"--pgdata={self.home}/data", *arguments]
+        subprocess.run(
+            command, cwd=self.home, user=self.user, env=self.environment, stdout=subprocess.DEVNULL, check=True)
+
+    def start(self) -> None:
+        options = "".join(f" -c {setting}" for setting in self.settings)
+        self.control("pg_ctl", "start", "--log=log", f"--options=-h 127.0.0.1 -p {self.port} -k ''{options}")
+
+    def stop(self) -> None:
+        self.control("pg_ctl", "stop", "--mode=immediate")
+
+    def close(self) -> None:
+        self.stop()
+        shutil.rmtree(self.home)
+
+    def sql(self, database: str, text: str) -> str:
+        command = [f"{TOOLS}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", database]
+        return subprocess.check_output(command, input=text, text=True, env=self.environment).strip()
+
+
+class Process:
+    """A program in the background, with its output in a file."""
+
+    def __init__(self, postgres: Postgres, *command: str, **variables: str) -> None:
+        self.path = postgres.home / f"output-{next(numbers)}"
+        with self.path.open("wb") as output:
+            self.child = subprocess.Popen(
+                command, stdout=output, stderr=output, env=postgres.environment | variables, start_new_session=True)
+
+    def log(self) -> str:
+        return self.path.read_text()
+
+    def logged(self, pattern: str) -> re.Match[str]:
+        try:
+            return until(pattern, lambda: re.search(pattern, self.log()))
+        except AssertionError as error:
+            raise AssertionError(f"{error}, in:\n{self.log()}") from None
+
+    def kill(self) -> None:
+        """Also kills what the program has started."""
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.child.pid, signal.SIGKILL)
+        self.child.wait()
+
+
+class Node(Process):
+    def __init__(self, postgres: Postgres, *flags: str, data: str = "", models: str = "") -> None:
+        self.data = data or str(postgres.home / f"node-{next(numbers)}")
+        variables = {"XDG_CACHE_HOME": models} if models else {"MNEME_EMBEDDINGS": "off"}
+        super().__init__(
+            postgres, "mneme", "serve", "--exit-with-parent", "--port", "0", "--data-dir", self.data, *flags,
+            **variables)
+        self.port = int(self.logged(r"ready: https?://127.0.0.1:(\d+) ")[1])
+        self.endpoint = f"127.0.0.1:{self.port}"
+
+    def call(self, method: str, path: str, body: object = None) -> Any:
+        status, text = request(self.port, method, path, body)
+        assert status < 300, (status, text)
+        return json.loads(text)
+
+    def store(self, title: str, content: str = "text", **fields: object) -> str:
+        return str(self.call("POST", "/api/v1/memories", dict(fields, title=title, content=content))["id"])
+
+    def link(self, source: str, target: str) -> None:
+        self.call("POST", "/api/v1/links", {"source_id": source, "target_id": target, "relation": "related_to"})
+
+
+class Indexer(Process):
+    def __init__(self, postgres: Postgres, endpoint: str, address: str, *flags: str) -> None:
+        super().__init__(
+            postgres, "mneme-index", "run", "--endpoints", endpoint, "--postgres", address, "--metrics", "127.0.0.1:0",
+            *flags)
+
+    def metric(self, name: str) -> float:
+        text = request(int(self.logged(r"metrics on port (\d+)\n")[1]), "GET", "/metrics")[1]
+        return float(re.findall(rf"^mneme_index_{name}{{.*}} (\S+)$", text, re.MULTILINE)[0])
+
+
+class IndexTest(unittest.TestCase):
+    """Gives each test an empty database on the server of its class."""
+
+    postgres: Postgres
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.postgres = Postgres("fsync=off")
+        cls.addClassCleanup(cls.postgres.close)
+
+    def setUp(self) -> None:
+        self.database = f"index{next(numbers)}"
+        self.address = f"postgresql:///{self.database}"
+        self.postgres.sql("postgres", f"CREATE DATABASE {self.database}")
+
+    def sql(self, text: str) -> str:
+        return self.postgres.sql(self.database, text)
+
+    def node(self, *flags: str, data: str = "", models: str = "") -> Node:
+        node = Node(self.postgres, *flags, data=data, models=models)
+        self.addCleanup(node.kill)
+        return node
+
+    def indexer(self, endpoint: str, *flags: str, address: str = "") -> Indexer:
+        indexer = Indexer(self.postgres, endpoint, address or self.address, *flags)
+        self.addCleanup(indexer.kill)
+        self.addCleanup(lambda: self.assertNotIn("SECRET", indexer.log()))
+        return indexer
+
+    def command(self, endpoint: str, *words: str, code: int = 0) -> str:
+        """Runs a program against the test's database, and returns both of its outputs."""
+        variables = {"MNEME_ENDPOINTS": endpoint, "MNEME_INDEX_POSTGRES": self.address}
+        result = subprocess.run(
+            words, env=self.postgres.environment | variables, text=True, timeout=120, stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(result.returncode, code, result.stdout)
+        return result.stdout
+
+    def index(self, endpoint: str, *words: str, code: int = 0) -> str:
+        return self.command(endpoint, "mneme-index", *words, code=code)
+
+    def recipe(self, node: Node, last_section: str) -> str:
+        """Runs the manual's shell blocks from the start through this section, and returns their output."""
+        before, after = (ROOT / "docs/operations/postgres.md").read_text().split(f"\n## {last_section}\n")
+        blocks = re.findall(r"```sh\n(.*?)```", before + after.split("\n## ")[0], re.DOTALL)
+        shell = Process(self.postgres, "bash", "-ec", "".join(blocks), MNEME_ENDPOINTS=node.endpoint)
+        self.addCleanup(shell.kill)
+        self.assertEqual(shell.child.wait(120), 0, shell.log())
+        return shell.log()
