@@ -9,7 +9,7 @@ import struct RaftCore.SplitMix64
 @Suite struct BestMatchesTests {
     private static let day: Int64 = 86_400
 
-    /// The reference result: scores every match with FTS5's built-in rank.
+    /// The reference result: scores every match with FTS5's built-in rank. The index must be complete.
     private static func scoringAll(
         _ reader: StoreReader, _ match: String, bonus: String, limit: Int
     ) throws(StoreError) -> [Int64] {
@@ -51,6 +51,7 @@ import struct RaftCore.SplitMix64
         }
         try test.apply(commands[..<300].map { envelope($0) })
         try test.apply(commands[300...].map { envelope($0) })
+        _ = try test.store.compactStep()
         return test
     }
 
@@ -61,11 +62,11 @@ import struct RaftCore.SplitMix64
             try test.read { (reader) throws(StoreError) in
                 for text in ["sea", "hill", "town sea", "港口 hill x"] {
                     for limit in [1, 4, 30] {
-                        let all = reader.fullTextQuery(text, join: .all)
+                        let all = reader.fullTextQuery(text, join: .all).expression
                         let wanted = try Self.scoringAll(reader, all, bonus: Self.searchBonus, limit: limit)
                         let found = try reader.rowNumbers(SearchQuery(text: text, limit: limit), now: time(0))
                         #expect(found == wanted && !found.isEmpty, "\(text) \(limit)")
-                        let any = reader.fullTextQuery(text, join: .any, isLoose: true)
+                        let any = reader.fullTextQuery(text, join: .any, isLoose: true).expression
                         let best = try Self.scoringAll(reader, any, bonus: Self.recallBonus, limit: limit)
                         let query = RecallQuery(context: text, limit: limit)
                         let recalled = try reader.compatCandidates(query, reader.index.view(), now: time(0))
@@ -82,6 +83,7 @@ import struct RaftCore.SplitMix64
         let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<1_000).map { envelope(.store(storing("m\($0)", content: "sea", at: 60 * Int64($0 - 1_000)))) })
+        _ = try test.store.compactStep()
         try test.read { (reader) throws(StoreError) in
             _ = try Self.scoringAll(reader, "sea", bonus: Self.searchBonus, limit: 5)
             let stepsOfAll = takeSteps(reader.database)

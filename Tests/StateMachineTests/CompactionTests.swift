@@ -22,6 +22,7 @@ import Testing
             return envelope(.store(storing("m\(number)", content: "lantern " + words.joined(separator: " "))))
         }
         try test.apply(stores)
+        _ = try test.store.compactStep()
     }
 
     private func deleteMost() throws {
@@ -68,6 +69,24 @@ import Testing
         #expect(try test.dump() == rows && test.store.applied() == applied && test.store.problems() == [])
         try test.apply(.store(storing("later", content: "lantern")))
         #expect(try found().count == Self.keptCount + 1)
+    }
+
+    @Test func `after a mass removal the next writes merge the index, although the store is never idle`() throws {
+        let before = try indexBytes()
+        try deleteMost()
+        for number in 0..<3 { try test.apply(.store(storing("later\(number)", content: "lantern"))) }
+        #expect(try indexBytes() < before / 10 && found().count == Self.keptCount + 3)
+    }
+
+    @Test func `a store that is too large to vacuum asks for a rewrite, which shrinks it`() throws {
+        test.options.vacuumBytes = (1 << 10)...(2 << 10)
+        try test.reopen()
+        #expect(try compactAll().isEmpty && !test.store.wantsRewrite)
+        try deleteMost()
+        let before = try fileBytes()
+        #expect(try !compactAll().contains(.vacuumed) && test.store.wantsRewrite)
+        #expect(try test.store.rewriteDatabase() && fileBytes() < before / 2)
+        #expect(try compactAll().isEmpty && !test.store.wantsRewrite)
     }
 
     @Test func `a restart does not repeat a completed index merge`() throws {

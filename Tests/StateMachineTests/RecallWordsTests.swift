@@ -73,9 +73,9 @@ import Testing
         let counts = try test.read { reader throws(StoreError) in
             let directory = reader.index.view().directory
             return (
-                try reader.rowCount(of: "\"für\"", in: directory),
-                try reader.rowCount(of: "\"für\"", in: directory, countedMax: 20),
-                try reader.rowCount(of: "\"nowhere\"", in: directory, countedMax: 20)
+                try reader.rowCount(of: ["für"], in: directory),
+                try reader.rowCount(of: ["für"], in: directory, countedMax: 20),
+                try reader.rowCount(of: ["nowhere"], in: directory, countedMax: 20)
             )
         }
         #expect(counts.0 == 100 && (95...105).contains(counts.1) && counts.2 == 0)
@@ -88,7 +88,7 @@ import Testing
         try test.apply(
             (0..<300).map { envelope(.store(StateMachineTests.storing("n\($0)", content: $0 % 3 == 0 ? "für" : "x"))) })
         let count = try test.read { reader throws(StoreError) in
-            try reader.rowCount(of: "\"für\"", in: reader.index.view().directory, countedMax: 50)
+            try reader.rowCount(of: ["für"], in: reader.index.view().directory, countedMax: 50)
         }
         #expect((120...140).contains(count), "a third of the newest 150 rows, extrapolated to all 400")
     }
@@ -132,7 +132,7 @@ import Testing
         var known: Set<String> = []
         #expect(RecallTerms.parts(of: RecallTerms(table).terms[0], countMax: 5, &known).count == 5)
         for text in [pasted, "one " + pasted + " two", String(repeating: "0,0 ", count: 9_000)] {
-            let query = FullTextQuery.make(text, join: .any)
+            let query = FullTextQuery.make(text, join: .any).expression
             #expect(query.split { !$0.isNumber && !$0.isLowercase }.count == FullTextQuery.wordsMax)
         }
     }

@@ -135,7 +135,8 @@ func checkFullText(directory: String) throws {
     let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasPrefix("generation-") }
     for name in names {
         let database = try Database(path: "\(directory)/\(name)/state.db", mode: .readWrite, cacheBytes: 1 << 20)
-        try database.execute("INSERT INTO memories_fts (memories_fts, rank) VALUES ('integrity-check', 1)")
+        database.schemaVersion = try Meta.read(database).schemaVersion
+        #expect(try database.rollingBack(database.textIndexProblems) == [])
         #expect(try database.text("PRAGMA integrity_check") == "ok")
     }
 }

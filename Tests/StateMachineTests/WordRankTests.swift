@@ -19,26 +19,26 @@ import Testing
                 .store(
                     StateMachineTests.storing("m\(number)", content: text, tags: number % 2 == 0 ? ["30 deploy"] : [])))
         }
+        _ = try test.store.compactStep()
         let words: [WordRank.Word] = [
             .init(forms: ["10:30"], weight: 2), .init(forms: ["deploy", "deployed"], weight: 1.5),
             .init(forms: ["café"], weight: 1), .init(forms: ["train"], weight: 0.5), .init(forms: ["10:10"], weight: 3),
             .init(forms: ["한국"], weight: 4),
         ]
         try test.read { reader throws(StoreError) in
-            let query = words.flatMap(\.forms).map { "\"\($0)\"" }.joined(separator: " OR ")
-            let found = try reader.database.statement(
-                "SELECT rowid, word_rank(memories_fts) FROM memories_fts WHERE memories_fts MATCH ?1")
-            try found.bind(1, query)
+            let scorer = reader.database.wordRank
             var ranks: [Int64: Double] = [:]
-            try reader.database.wordRank.with(words, reader.segmenter) { () throws(StoreError) in
-                while try found.step() { ranks[found.int64(0)] = found.double(1) }
+            try scorer.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
+                try reader.eachMatch(of: PhraseQuery(groups: words.map(\.forms))) { (row, counts) throws(StoreError) in
+                    ranks[row] = scorer.rank(counts, length: try reader.textLength(of: row, known: nil))
+                    return true
+                }
             }
-            found.reset()
             #expect(ranks.count >= 8 && Set(ranks.values).count >= 6)
             let read = try reader.database.statement(
                 "SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
             let columns = try reader.database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-            try reader.database.wordRank.with(words, reader.segmenter) { () throws(StoreError) in
+            try reader.database.wordRank.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
                 for row in 1...Int64(texts.count) {
                     try read.bind(1, row)
                     #expect(try read.step())

@@ -51,10 +51,4 @@ extension ApplyContext {
         guard meta.nextRow <= Self.rowsAtOnceMax else { return }
         while isMigrating { _ = try migrateRows(MigrateRowsCommand(countMax: Int(Self.rowsAtOnceMax))) }
     }
-
-    /// Flushes the batch's pending text changes to the full-text index, for commands that query it before the batch
-    /// ends.
-    func flushTextIndex() throws(StoreError) {
-        changes += try textChanges.write(statements, next: nextTextIndex, database.segmenter)
-    }
 }

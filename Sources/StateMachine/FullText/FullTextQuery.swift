@@ -33,15 +33,14 @@ enum FullTextQuery {
     }
 
     /// The query used when no words remain. FTS5 tokenizes it as the word "empty".
-    static let fallback = "\"_empty_\""
+    static let fallback = PhraseQuery(groups: [["_empty_"]])
     /// Maximum number of tokens in a query, which bounds the work per request. Each part of `2026-03-09` counts as one.
     /// Further tokens are ignored.
     static let wordsMax = 1_024
 
-    static func make(_ text: String, join: Join) -> String {
+    static func make(_ text: String, join: Join) -> PhraseQuery {
         let phrases = phrases(text)
-        if phrases.isEmpty { return fallback }
-        return phrases.map { "\"\($0)\"" }.joined(separator: join == .any ? " OR " : " ")
+        return phrases.isEmpty ? fallback : PhraseQuery(groups: phrases.map { [$0] }, join: join)
     }
 
     /// Splits the text into words and removes FTS5 operators and syntax characters, as v0.6.3 does.

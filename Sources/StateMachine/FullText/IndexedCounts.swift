@@ -10,21 +10,27 @@ final class IndexedCounts: Sendable {
         /// The number of outdated rows when the phrases were counted. It only grows within one journal.
         var outdated: Int
     }
+    /// Identifies a state of the index. A rewritten database has another index, even at the same log index.
+    private struct Journal: Equatable {
+        var path: String
+        var firstIndex: Int64
+    }
     private static let countMax = 100_000
     private static let keyBytesMax = 128
 
-    private let state = Mutex<(journal: Int64, known: [[UInt8]: Known])>((0, [:]))
+    private let state = Mutex<(journal: Journal?, known: [[UInt8]: Known])>((nil, [:]))
 
     /// Returns the number of rows with one of the phrases that `tail` has not replaced.
     /// - Parameters:
-    ///   - appliedIndex: that of the reader. It identifies the full-text index if the journal is empty.
+    ///   - reader: its applied index identifies the full-text index if the journal is empty.
     ///   - count: computes the number on a cache miss.
     func count(
-        of phrases: [String], before tail: TextTail, appliedIndex: UInt64, _ count: () throws(StoreError) -> Int
+        of phrases: [String], before tail: TextTail, in reader: StoreReader, _ count: () throws(StoreError) -> Int
     ) throws(StoreError) -> Int {
         let key = Array(phrases.joined(separator: "\"").utf8)
         guard key.count <= Self.keyBytesMax else { return try count() }
-        let journal = tail.firstIndex ?? -Int64(clamping: appliedIndex)
+        let journal = Journal(
+            path: reader.database.path, firstIndex: tail.firstIndex ?? -Int64(clamping: reader.appliedIndex))
         let outdated = tail.outdatedRows.count
         if let known = state.withLock({ $0.journal == journal ? $0.known[key] : nil }),
             known.outdated == outdated || (known.rows == 0 && known.outdated < outdated)

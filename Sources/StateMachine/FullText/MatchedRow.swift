@@ -12,44 +12,20 @@ struct MatchedRow {
     let interface: UnsafePointer<Fts5ExtensionApi>
     let row: OpaquePointer
 
-    /// Whether the row was found by a MATCH query, as opposed to a lookup by rowid.
-    var isFound: Bool { phraseCount > 0 }
     var phraseCount: Int32 { interface.pointee.xPhraseCount(row) }
-    var number: Int64 { interface.pointee.xRowid(row) }
 
-    /// Returns the number of rows in the whole index.
-    func rowCount() throws(FullTextError) -> Int {
-        var rows: Int64 = 0
-        try check(interface.pointee.xRowCount(row, &rows))
-        return Int(rows)
-    }
+    /// Decodes a row's token count from its `sz` value in `memories_fts_docsize`, which holds one number per column.
+    static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int { numbers(sizes).reduce(0, &+) }
 
-    /// Returns the average number of tokens per row, which is always positive.
-    func averageLength() throws(FullTextError) -> Double {
-        var total: Int64 = 0
-        try check(interface.pointee.xColumnTotalSize(row, -1, &total))
-        return Double(max(1, total)) / Double(max(1, try rowCount()))
-    }
-
-    /// Decodes a row's token count from its `sz` value in `memories_fts_docsize`, which holds one big-endian varint per
-    /// column.
-    static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int {
-        var sum = 0
-        var size = 0
-        for byte in sizes {
-            size = (size << 7) | Int(byte & 0x7F)
-            if byte < 0x80 { sum &+= exchange(&size, with: 0) }
+    /// Decodes a record of FTS5 that consists of big-endian varints.
+    static func numbers(_ record: UnsafeRawBufferPointer) -> [Int] {
+        var numbers: [Int] = []
+        var number = 0
+        for byte in record {
+            number = (number << 7) | Int(byte & 0x7F)
+            if byte < 0x80 { numbers.append(exchange(&number, with: 0)) }
         }
-        return sum
-    }
-
-    /// Returns the row's token count.
-    /// - Parameter known: the count if the caller already has it, which avoids a lookup.
-    func length(known: Int?) throws(FullTextError) -> Int {
-        if let known { return known }
-        var length: Int32 = 0
-        try check(interface.pointee.xColumnSize(row, -1, &length))
-        return Int(length)
+        return numbers
     }
 
     func occurrences(ofPhrase phrase: Int32) throws(FullTextError) -> Int {

@@ -23,8 +23,8 @@ final class RowPredicate {
     func with<Result>(
         _ condition: @escaping (Int64) -> Bool, _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
-        passes = condition
-        defer { passes = { _ in false } }
+        let outer = exchange(&passes, with: condition)
+        defer { passes = outer }
         return try body()
     }
 }

@@ -6,9 +6,8 @@ import CSQLite
 /// a common word is not a rare term. Length normalization is also weaker, because a long, chatty note that contains the
 /// requested fact is still the right result.
 ///
-/// For a row found by a MATCH query, term frequencies come from the index. For a row selected by rowid, its text is
-/// tokenized, which is cheaper than searching every term's postings. The caller supplies the IDF weights, because FTS5
-/// would rescan the postings of every form for each query.
+/// The function tokenizes the text of a row that was selected by rowid, which is cheaper than searching every term's
+/// postings. The caller supplies the IDF weights, because FTS5 would rescan the postings of every form for each query.
 final class WordRank {
     /// One term of the query.
     struct Word {
@@ -24,19 +23,12 @@ final class WordRank {
     private var words: [Word] = []
     /// The tokenizer of the current full-text index; nil for the old index, which tokenizes through FTS5.
     private var segmenter: TextSegmenter?
-    /// The average number of tokens per row. Unless the caller supplies it, it is read at the first row of a query.
-    private var averageLength: Double?
+    /// The average number of tokens per row.
+    private var averageLength = 1.0
     /// The term frequency counter, created when the first text is read.
     private var counts: PhraseCounts?
     /// The bytes of text read for the current query.
     private var bytesRead = 0
-    /// If a matched row's score cannot exceed this threshold, an upper bound is returned instead, which avoids looking
-    /// up the row's length.
-    var pruningThreshold = -Double.infinity
-    /// Returns a matched row's token count if it is known without a lookup.
-    var knownLength: (Int64) -> Int? = { _ in nil }
-    /// The frequency of each term in the row that is being scored.
-    private var occurrences: [Int] = []
     /// The cost of reading texts so far, in bytes. It includes phrase comparisons, because every token of a text could
     /// start a long phrase.
     var readingCost: Int { bytesRead + (counts?.comparisons ?? 0) }
@@ -50,7 +42,7 @@ final class WordRank {
                 guard let interface, let row, let rank = interface.pointee.xUserData(row) else { return }
                 do throws(FullTextError) {
                     let rank = try Unmanaged<WordRank>.fromOpaque(rank).takeUnretainedValue()
-                        .rank(MatchedRow(interface: interface, row: row))
+                        .rankOfText(MatchedRow(interface: interface, row: row))
                     sqlite3_result_double(context, rank)
                 } catch {
                     sqlite3_result_error_code(context, error.code)
@@ -61,9 +53,9 @@ final class WordRank {
     /// Makes `word_rank` score against `words` for statements that are stepped within `body`.
     /// - Parameters:
     ///   - segmenter: the tokenizer of the current full-text index; nil for the old index.
-    ///   - averageLength: the average number of tokens per row; nil uses the average of all rows.
+    ///   - averageLength: the average number of tokens per row.
     func with<Result>(
-        _ words: [Word], _ segmenter: TextSegmenter?, averageLength: Double? = nil,
+        _ words: [Word], _ segmenter: TextSegmenter?, averageLength: Double,
         _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         self.words = words
@@ -71,35 +63,12 @@ final class WordRank {
         self.averageLength = averageLength
         counts = nil
         bytesRead = 0
-        pruningThreshold = -.infinity
-        occurrences = Array(repeating: 0, count: words.count)
-        defer {
-            self.words = []
-            knownLength = { _ in nil }
-        }
+        defer { self.words = [] }
         return try body()
     }
 
-    private func rank(_ row: MatchedRow) throws(FullTextError) -> Double {
-        if averageLength == nil { averageLength = try row.averageLength() }
-        guard row.isFound else { return try rankOfText(row) }
-        var phrase: Int32 = 0
-        for term in words.indices {
-            var count = 0
-            for _ in 0..<words[term].forms.count {
-                count += try row.occurrences(ofPhrase: phrase)
-                phrase += 1
-            }
-            occurrences[term] = count
-        }
-        // Shorter rows score higher, so length 0 gives an upper bound.
-        let rankMax = rank(occurrences, length: 0)
-        if rankMax <= pruningThreshold { return rankMax }
-        return rank(occurrences, length: try row.length(known: knownLength(row.number)))
-    }
-
     /// Whether `rank(ofColumnsOf:)` can be used. That requires `word_rank` to have read one row, which initializes the
-    /// counter and the average length.
+    /// counter.
     var readsColumns: Bool { segmenter != nil && counts != nil }
 
     /// Computes the same score as `word_rank`, without the cursor that FTS5 would open and close for each row.
@@ -151,8 +120,9 @@ final class WordRank {
         return try row.tokens(of: form)
     }
 
-    private func rank(_ occurrences: [Int], length: Int) -> Double {
-        let damping = Self.damping(length: length, average: averageLength ?? 1)
+    /// Scores a row of `length` tokens from the frequency of each term.
+    func rank(_ occurrences: [Int], length: Int) -> Double {
+        let damping = Self.damping(length: length, average: averageLength)
         return words.indices.reduce(0) { sum, term in
             sum + Self.rank(weight: words[term].weight, occurrences: occurrences[term], damping: damping)
         }

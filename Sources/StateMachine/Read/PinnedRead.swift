@@ -139,6 +139,7 @@ extension StoreReader {
         loan.reader.isPinned = true
         // From here on, rows are read once and in order, so a page cache would only waste memory.
         try database.execute("PRAGMA cache_size = -128")
+        (database.currentTail, database.earlierTail) = (nil, nil)
         sqlite3_db_release_memory(database.handle)
         return pinned
     }

@@ -17,8 +17,6 @@ struct CountedTerm {
         var length: Int
     }
 
-    /// An FTS5 query that matches any of the forms.
-    var query: String { forms.map { "\"\($0)\"" }.joined(separator: " OR ") }
     var ranked: WordRank.Word { WordRank.Word(forms: forms, weight: weight) }
 }
 

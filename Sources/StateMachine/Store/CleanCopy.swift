@@ -23,6 +23,8 @@ struct CleanCopy {
         try target.execute("PRAGMA page_size = \(Schema.pageBytes)")
         try target.execute("BEGIN")
         for object in objects { try target.execute(object.definition) }
+        // The new index will be complete, so its journal starts empty.
+        if try Meta.read(source).hasLevel11Rules { try target.execute(TextIndexChanges.journalDefinition) }
         for table in objects where table.isTable && table.name != Self.textIndex { try copyRows(table.name, check) }
         try source.execute("COMMIT")
         try buildTextIndex(check)

@@ -19,8 +19,11 @@ final class Database {
     let rowPredicate = RowPredicate()
     /// The state of the FTS5 ranking function `word_rank`.
     let wordRank = WordRank()
-    /// The state of the FTS5 functions `own_rank` and `may_lead`.
-    let scopedRank = ScopedRank()
+    /// The state of the FTS5 function `count_phrases`.
+    let phraseCounter = PhraseCounter()
+    /// The tail of the full-text index in this read transaction if it has been searched, or else in an earlier one.
+    var currentTail: TextTail?
+    var earlierTail: TextTail?
     /// The tokenizer of the full-text index on this connection.
     let segmenter = TextSegmenter()
     private var statements: [String: Statement] = [:]
@@ -70,7 +73,7 @@ final class Database {
         sqlite3_busy_timeout(handle, Self.busyMilliseconds)
         try setCheckpointsOnClose(false)
         guard rowPredicate.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
-            scopedRank.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
+            phraseCounter.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
             FilterFunction.register(handle) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")

@@ -1,4 +1,4 @@
-// Compaction of an idle store, so that deleted memories cost neither search time nor disk space.
+// Compaction of a store, so that deleted memories cost neither search time nor disk space.
 //
 // Each node compacts independently. Only SQLite's physical layout changes, so digests and query results are unaffected.
 
@@ -19,11 +19,17 @@ struct CompactionProgress {
     /// The total number of memories ever removed, as of the start of the last merge.
     var removedRows: Int64 = 0
     var isMerging = false
+    /// The highest number of memories since the last merge ended.
+    var rowsMax = 0
+    /// Whether the last idle step found the database mostly free, but too large for `VACUUM`.
+    var wantsRewrite = false
 }
 
 extension MemoryStore {
     /// Pages of the full-text index written per step. One step takes a few tens of milliseconds.
     private static let mergePages = 500
+    /// The same for a step that delays a write.
+    private static let busyMergePages = 100
     /// Size of the FTS5 structure record above which no merge is started. In SQLite 3.40 each full merge permanently
     /// adds up to two levels to the index, and an index with more than 2,000 levels is reported as corrupt. Each level
     /// takes at least two bytes of the record.
@@ -34,23 +40,50 @@ extension MemoryStore {
     public func compactStep() throws(StoreError) -> CompactionStep {
         try writerLock.withLock { () throws(StoreError) in
             try withWriter("compact the store") { (writer) throws(StoreError) in
-                // Each step of a row migration deletes a number of pages of the old full-text index, so that index must
-                // stay identical on all nodes.
-                guard writer.context.meta.hasWordIndex, !writer.context.isMigrating, hasAmpleDiskSpace else {
-                    return .nothing
-                }
+                guard mayCompact(writer) else { return .nothing }
                 try commitAcknowledged(writer)
-                if try mergeTextIndex(writer) { return .merged }
+                try flushTextTail(writer)
+                if try mergeTextIndex(writer, pages: Self.mergePages) { return .merged }
                 return try vacuum(writer) ? .vacuumed : .nothing
             }
         }
     }
 
+    /// Whether `rewriteDatabase` would return much space that compaction cannot. It waits for the apply queue.
+    public var wantsRewrite: Bool { writerLock.withLock { writer?.compaction.wantsRewrite ?? false } }
+
+    /// Runs a short merge step if at least half of all memories have gone. Searches then mostly read deleted entries, so
+    /// the merge cannot wait until the store is idle. Call it between transactions.
+    func mergeAfterMassRemoval(_ writer: Writer) throws(StoreError) {
+        let rows = memoryCount
+        writer.compaction.rowsMax = max(writer.compaction.rowsMax, rows)
+        guard writer.compaction.rowsMax - rows >= max(Int(options.mergeRowsMin), rows), mayCompact(writer) else {
+            return
+        }
+        if try !mergeTextIndex(writer, pages: Self.busyMergePages) { writer.compaction.rowsMax = rows }
+    }
+
+    private var memoryCount: Int { index.state.withLock { $0.directory.count } }
+
+    /// Each step of a row migration deletes a number of pages of the old full-text index, so that index must stay
+    /// identical on all nodes.
+    private func mayCompact(_ writer: Writer) -> Bool {
+        writer.context.meta.hasWordIndex && !writer.context.isMigrating && hasAmpleDiskSpace
+    }
+
+    /// Writes the tail of the full-text index, so that searches need not keep it in memory.
+    private func flushTextTail(_ writer: Writer) throws(StoreError) {
+        guard writer.context.textChanges.journalCount > 0 else { return }
+        _ = try writer.apply([])
+        try commit(writer, flushesText: true)
+        try checkpointIfDue(writer)
+    }
+
     /// Runs one step of a full merge of the full-text index, if enough rows were deleted. FTS5 deletes a document by
     /// adding a delete marker for each of its terms, and searches read both entries until a merge removes them.
     /// Automatic merges reach the oldest segments only after the index has grown many times over.
-    private func mergeTextIndex(_ writer: Writer) throws(StoreError) -> Bool {
-        let rows = Int64(index.view().directory.count)
+    private func mergeTextIndex(_ writer: Writer, pages: Int) throws(StoreError) -> Bool {
+        let rows = Int64(memoryCount)
         let removedRows = writer.context.meta.nextRow - 1 - rows
         if !writer.compaction.isMerging {
             let mergedRows = max(writer.compaction.removedRows, try writer.database.integer("PRAGMA user_version"))
@@ -59,14 +92,16 @@ extension MemoryStore {
             let structureBytes = try writer.database.integer(
                 "SELECT coalesce(max(length(block)), 0) FROM memories_fts_data WHERE id = 10")
             guard structureBytes <= Self.structureBytesMax else { return false }
+            try flushTextTail(writer)
         }
         // A negative page count starts a full merge, and a positive one continues it (FTS5, "The 'merge' Command").
-        let pages = writer.compaction.isMerging ? Self.mergePages : -Self.mergePages
+        let pages = writer.compaction.isMerging ? pages : -pages
         let changesBefore = sqlite3_total_changes(writer.database.handle)
         try writer.reorganize("INSERT INTO memories_fts (memories_fts, rank) VALUES ('merge', \(pages))")
         // The statement itself counts as one change.
         writer.compaction.isMerging = sqlite3_total_changes(writer.database.handle) &- changesBefore >= 2
         if !writer.compaction.isMerging {
+            writer.compaction.rowsMax = Int(rows)
             try writer.reorganize("PRAGMA user_version = \(Int32(clamping: writer.compaction.removedRows))")
         }
         try checkpointIfDue(writer)
@@ -78,13 +113,17 @@ extension MemoryStore {
     private func vacuum(_ writer: Writer) throws(StoreError) -> Bool {
         let freeBytes = try writer.database.integer("PRAGMA freelist_count") * writer.pageBytes
         let usedBytes = try writer.database.integer("PRAGMA page_count") * writer.pageBytes - freeBytes
-        guard Double(freeBytes) >= options.vacuumFreeFraction * Double(freeBytes + usedBytes),
-            freeBytes >= options.vacuumBytes.lowerBound, usedBytes <= options.vacuumBytes.upperBound,
+        let isSparse =
+            Double(freeBytes) >= options.vacuumFreeFraction * Double(freeBytes + usedBytes)
+            && freeBytes >= options.vacuumBytes.lowerBound
+        writer.compaction.wantsRewrite = isSparse && usedBytes > options.vacuumBytes.upperBound
+        guard isSparse, !writer.compaction.wantsRewrite,
             // VACUUM writes every used page to the WAL, which could not be truncated while a streamed response or a
             // snapshot holds a read transaction open.
             pool.pins.isEmpty, outgoing?.isPinned != true,
             diskStatus().freeBytes.map({ $0 >= 2 * usedBytes + options.walCheckpointBytes }) ?? true
         else { return false }
+        try writer.waitForCheckpoint()
         try writer.reorganize("VACUUM")
         try checkpoint(writer)
         try writer.truncateWriteAheadFile()

@@ -1,3 +1,5 @@
+import CSQLite
+
 /// Whole-store verification: integrity checks, and digests for comparing stores.
 ///
 /// These calls change no rows. They read every page, so they are for tests and diagnostics, not for serving requests.
@@ -19,34 +21,28 @@ extension MemoryStore {
                 if Database.checksumFailureCount > changedPages { return [Database.checksumFailureMessage] }
                 if !line.hasSameBytes(as: "ok") { found.append("integrity_check: \(line)") }
             }
-            // Corruption can make the check itself fail. That is reported as a problem, not thrown.
-            do throws(StoreError) {
-                try database.execute("INSERT INTO memories_fts (memories_fts, rank) VALUES ('integrity-check', 1)")
-            } catch {
-                found.append("the full-text index does not match the rows: \(error)")
-            }
-            let orphans = try database.integer(
-                "SELECT count(*) FROM memories_fts_docsize WHERE id NOT IN (SELECT row FROM memories)")
-            if orphans > 0 { found.append("the full-text index contains \(orphans) rows that do not exist") }
-            let missing = try database.integer(
-                "SELECT count(*) FROM memories WHERE row NOT IN (SELECT id FROM memories_fts_docsize)")
-            if missing > 0 { found.append("the full-text index is missing \(missing) rows") }
-            if database.hasModelTables {
-                let records = database.hasLevel10Tables ? "UNION ALL SELECT -version FROM record_texts" : ""
-                let left = try database.integer(
-                    "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories \(records))")
-                if left > 0 { found.append("\(left) rows of passages belong to no memory or record") }
-                if try ModelState(database) != modelState() {
-                    found.append("the embedding model selection held in memory differs from the one in the database")
-                }
-            }
-            let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }
-            let fresh = RecallIndex(
-                try RecallContents(database, models.map { .init(model: $0) }, appliedIndex: applied().index))
-            let tags: [String?] = models.isEmpty ? [nil] : models.map(\.tag)
-            for tag in tags { found += index.view(of: tag).differences(from: fresh.view(of: tag)) }
-            return found
+            // The other checks need a complete full-text index, so they write its tail and then discard that change.
+            return try found + database.rollingBack { () throws(StoreError) in try indexProblems(database) }
         }
+    }
+
+    private func indexProblems(_ database: Database) throws(StoreError) -> [String] {
+        var found = try database.textIndexProblems()
+        if database.hasModelTables {
+            let records = database.hasLevel10Tables ? "UNION ALL SELECT -version FROM record_texts" : ""
+            let left = try database.integer(
+                "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories \(records))")
+            if left > 0 { found.append("\(left) rows of passages belong to no memory or record") }
+            if try ModelState(database) != modelState() {
+                found.append("the embedding model selection held in memory differs from the one in the database")
+            }
+        }
+        let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }
+        let fresh = RecallIndex(
+            try RecallContents(database, models.map { .init(model: $0) }, appliedIndex: applied().index))
+        let tags: [String?] = models.isEmpty ? [nil] : models.map(\.tag)
+        for tag in tags { found += index.view(of: tag).differences(from: fresh.view(of: tag)) }
+        return found
     }
 
     /// Returns the SHA-256 of every row of every replicated table, in key order. The rolling digest covers the changes
@@ -98,5 +94,36 @@ extension MemoryStore {
         var names: [String] = []
         while try statement.step() { names.append(statement.text(0)) }
         return names
+    }
+}
+
+extension Database {
+    /// Writes the tail of the full-text index, and compares the index with the rows.
+    func textIndexProblems() throws(StoreError) -> [String] {
+        var found: [String] = []
+        // Corruption can make the check itself fail. That is reported as a problem, not thrown.
+        do throws(StoreError) {
+            var tail = try TextIndexChanges(self)
+            _ = try tail.write(to: self, ApplyStatements(self), next: nil)
+            try execute("INSERT INTO memories_fts (memories_fts, rank) VALUES ('integrity-check', 1)")
+        } catch {
+            found.append("the full-text index does not match the rows: \(error)")
+        }
+        let orphans = try integer(
+            "SELECT count(*) FROM memories_fts_docsize WHERE id NOT IN (SELECT row FROM memories)")
+        if orphans > 0 { found.append("the full-text index contains \(orphans) rows that do not exist") }
+        let missing = try integer(
+            "SELECT count(*) FROM memories WHERE row NOT IN (SELECT id FROM memories_fts_docsize)")
+        if missing > 0 { found.append("the full-text index is missing \(missing) rows") }
+        return found
+    }
+
+    /// Runs `body` in a transaction whose changes are then discarded.
+    func rollingBack<Value>(_ body: () throws(StoreError) -> Value) throws(StoreError) -> Value {
+        try execute("BEGIN")
+        let result = Result(catching: body)
+        // SQLite has already rolled back after some errors.
+        if sqlite3_get_autocommit(handle) == 0 { try execute("ROLLBACK") }
+        return try result.get()
     }
 }

@@ -96,7 +96,6 @@ final class ReaderPool: @unchecked Sendable {
             let database = try Database(
                 path: generation.databasePath, files: generation.directory.files, mode: .readOnly,
                 cacheBytes: cacheBytes, keeping: generation)
-            try database.prepareForRecall()
             return Loan(reader: Reader(generation: generation, database: database), index: index, pins: pins)
         } catch {
             finishLoan(nil)

@@ -92,8 +92,10 @@ final class Writer {
         }
     }
 
-    func commit() throws(StoreError) {
+    /// - Parameter flushesText: whether to write the tail of the full-text index, however short it is.
+    func commit(flushesText: Bool = false) throws(StoreError) {
         do {
+            if flushesText { try context.flushTextIndex() }
             try context.finishBatch()
             try database.statement("COMMIT").run()
         } catch {
@@ -105,12 +107,14 @@ final class Writer {
         if bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
     }
 
+    /// Waits until no checkpoint runs in the background.
+    func waitForCheckpoint() throws(StoreError) { try background.wait() }
+
     /// Runs a maintenance statement that changes no rows, in its own transaction.
     func reorganize(_ sql: String) throws(StoreError) {
         precondition(
             !isInTransaction,
             "maintenance must not run in an open transaction: a rollback would lose acknowledged entries")
-        try background.wait()
         try database.execute(sql)
         bytesWritten += database.takePagesWritten() * pageBytes
         _ = try measure()

@@ -135,5 +135,7 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M46", workload: "bank", faults: ["kill"], isClientBug: true),
         // Simulates one node on an older build.
         BlackBoxMutant(label: "M47", workload: "governance", faults: [], affectedNodes: [2]),
+        BlackBoxMutant(label: "M137", workload: "memories", faults: []),
+        BlackBoxMutant(label: "M138", workload: "memories", faults: []),
     ]
 }

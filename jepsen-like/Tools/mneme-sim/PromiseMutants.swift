@@ -9,7 +9,8 @@ import StoreSimulation
 enum PromiseMutants {
     private static let broken: [(number: Int, promise: Promise)] = [
         (62, .life), (63, .key), (64, .recall), (67, .approvedLife), (68, .condition), (69, .approver), (70, .policy),
-        (71, .door), (72, .importedLife), (73, .votes), (74, .tag), (76, .policy),
+        (71, .door), (72, .importedLife), (73, .votes), (74, .tag), (76, .policy), (137, .search), (138, .search),
+        (139, .search),
     ]
 
     /// Returns whether every mutant was detected in at least nine of ten attempts.

@@ -99,7 +99,7 @@ extension ApplyContext {
             // Flush this batch's pending text to the index first, so that the matches do not depend on batch
             // boundaries.
             try flushTextIndex()
-            values.append(.text(textQuery(pattern)))
+            values.append(.text(textQuery(pattern).expression))
             conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
         if let own = auth.namespaces, command.namespace == nil, !isLaterStep {
@@ -124,7 +124,7 @@ extension ApplyContext {
         }
     }
 
-    private func textQuery(_ pattern: String) -> String {
+    private func textQuery(_ pattern: String) -> PhraseQuery {
         var text = pattern
         var join = FullTextQuery.Join.any
         if meta.hasLevel4Rules {

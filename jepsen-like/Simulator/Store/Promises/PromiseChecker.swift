@@ -27,6 +27,8 @@ public enum Promise: String, CaseIterable, Sendable {
     case votes
     /// A write to records takes effect whole and once if its conditions hold, and otherwise not at all.
     case records
+    /// A search finds a memory by its current text, and not by text that was replaced or deleted.
+    case search
 }
 
 /// Checks the effect of each log entry against the guarantees in `Promise`.
@@ -87,6 +89,9 @@ public struct PromiseChecker {
         let hasRecords = store.featureLevel() >= FeatureLevel.records
         let after = try store.read { reader throws(StoreError) in try StoreContents(reader, hasRecords: hasRecords) }
         defer { before = after }
+        if let violation = try SearchPromise.violation(before: before.memories, after: after.memories, in: store) {
+            recordFinding(.search, violation)
+        }
         let outcome = try OutcomeCodec.decode(bytes)
         // A request that fails authentication neither consumes an idempotency key nor receives the key's outcome.
         if case .refused(.notAdmitted, _) = outcome { return }

@@ -192,6 +192,20 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
             number: 135, name: "recordConditionIgnoresVersion",
             fault: "if_version holds for any version of an existing record"),
         StoreMutant(number: 136, name: "tearsRecordReads", fault: "each read of a request sees its own state"),
+        StoreMutant(
+            number: 137, name: "searchMissesNewText",
+            fault: "a connection searches the unindexed texts that it first saw, and none that were written since"),
+        StoreMutant(
+            number: 138, name: "searchFindsUnindexedOldText",
+            fault: "a text that was replaced or deleted before it was indexed is still found"),
+        StoreMutant(
+            number: 139, name: "searchFindsIndexedOldText",
+            fault: "an indexed text that was replaced or deleted is found until the index is next written"),
+        StoreMutant(number: 142, name: "feedMissesGap", fault: "the feed continues after changes that were trimmed"),
+        StoreMutant(
+            number: 144, name: "feedKeepsMovedMemory",
+            fault: "the feed does not report a memory that has moved out of the key's reach"),
+        StoreMutant(number: 145, name: "feedIgnoresGrants", fault: "a position stays valid when the grants change"),
     ]
 }
 
@@ -263,4 +277,10 @@ extension StoreMutant {
     static var keepsHalfOfWrite: Bool { chosen == 134 }
     static var recordConditionIgnoresVersion: Bool { chosen == 135 }
     public static var tearsRecordReads: Bool { chosen == 136 }
+    static var searchMissesNewText: Bool { chosen == 137 }
+    static var searchFindsUnindexedOldText: Bool { chosen == 138 }
+    static var searchFindsIndexedOldText: Bool { chosen == 139 }
+    static var feedMissesGap: Bool { chosen == 142 }
+    static var feedKeepsMovedMemory: Bool { chosen == 144 }
+    static var feedIgnoresGrants: Bool { chosen == 145 }
 }

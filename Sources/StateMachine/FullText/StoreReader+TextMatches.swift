@@ -1,0 +1,133 @@
+/// The only access of reads to the full-text index. It combines the index with its tail (`TextTail`), so that callers
+/// see the current text of every row, and nothing else.
+extension StoreReader {
+    /// Calls `body` for each row that matches and passes, from the highest row number down, until it returns false.
+    /// - Parameter body: receives the row, and the number of occurrences of each group of the query. It may count
+    ///   matches, but must not call this function.
+    func eachMatch(
+        of query: PhraseQuery, where passes: ((Int64) -> Bool)? = nil,
+        _ body: (_ row: Int64, _ occurrences: [Int]) throws(StoreError) -> Bool
+    ) throws(StoreError) {
+        let tail = try database.textTail()
+        var newer = tail.matches(of: query, where: passes ?? { _ in true }, database.segmenter)
+        let counter = database.phraseCounter
+        counter.begin(query)
+        let sql: (String) -> String = { "SELECT rowid, count_phrases(memories_fts) \($0) ORDER BY rowid DESC" }
+        try queryIndex(sql, query, passes, tail) { (indexed) throws(StoreError) in
+            var row = try indexed.step() ? indexed.int64(0) : nil
+            while true {
+                if let match = newer.last, match.row > row ?? .min {
+                    newer.removeLast()
+                    guard try body(match.row, match.occurrences) else { return }
+                } else {
+                    guard let current = row, try body(current, counter.occurrences) else { return }
+                    row = try indexed.step() ? indexed.int64(0) : nil
+                }
+            }
+        }
+    }
+
+    /// Counts the rows that contain one of the phrases and pass, including expired rows, and stops at `limit`.
+    func matchCount(
+        of phrases: [String], where passes: ((Int64) -> Bool)? = nil, limit: Int = .max
+    ) throws(StoreError) -> Int {
+        let tail = try database.textTail()
+        let newer = tail.count(of: phrases, where: passes ?? { _ in true }, database.segmenter)
+        guard newer < limit else { return limit }
+        guard passes == nil, limit == .max else {
+            return newer + (try indexedCount(of: phrases, where: passes, limit: limit - newer, tail))
+        }
+        let indexed = try index.indexedCounts.count(of: phrases, before: tail, in: self) {
+            () throws(StoreError) in
+            try indexedCount(of: phrases, where: nil, limit: .max, tail)
+        }
+        return newer + indexed
+    }
+
+    private func indexedCount(
+        of phrases: [String], where passes: ((Int64) -> Bool)?, limit: Int, _ tail: TextTail
+    ) throws(StoreError) -> Int {
+        let sql: (String) -> String = {
+            limit == .max ? "SELECT count(*) \($0)" : "SELECT count(*) FROM (SELECT 1 \($0) LIMIT ?2)"
+        }
+        return try queryIndex(sql, PhraseQuery(groups: [phrases]), passes, tail) { (indexed) throws(StoreError) in
+            if limit < .max { try indexed.bind(2, Int64(limit)) }
+            return try indexed.step() ? Int(indexed.int64(0)) : 0
+        }
+    }
+
+    /// Prepares a statement on the index's current entries that match and pass, for `body` to step through.
+    /// - Parameter sql: builds the statement around its FROM and WHERE clauses.
+    private func queryIndex<Result>(
+        _ sql: (String) -> String, _ query: PhraseQuery, _ passes: ((Int64) -> Bool)?, _ tail: TextTail,
+        _ body: (Statement) throws(StoreError) -> Result
+    ) throws(StoreError) -> Result {
+        let outdated = tail.outdatedRows
+        let condition = passes == nil && outdated.isEmpty ? "" : " AND row_passes(rowid)"
+        let statement = try database.statement(sql("FROM memories_fts WHERE memories_fts MATCH ?1\(condition)"))
+        defer { statement.reset() }
+        try statement.bind(1, query.expression)
+        return try database.rowPredicate.with({ passes?($0) != false && !outdated.contains($0) }) {
+            () throws(StoreError) in try body(statement)
+        }
+    }
+
+    /// Returns a row's token count, or nil if the row does not exist.
+    func textLength(of row: Int64) throws(StoreError) -> Int? {
+        let tail = try database.textTail()
+        if let length = tail.length(of: row) { return length }
+        return tail.outdatedRows.contains(row) ? nil : try database.indexedLength(of: row)
+    }
+
+    /// Returns the token count of a matched row.
+    /// - Parameter known: the count if the caller already has it, which avoids a lookup.
+    func textLength(of row: Int64, known: Int?) throws(StoreError) -> Int {
+        if let known { return known }
+        return try textLength(of: row) ?? 0
+    }
+
+    /// Returns the totals of all rows, including expired ones.
+    func textTotals() throws(StoreError) -> TextTotals {
+        var totals = try database.textTail().totals
+        // FTS5's "averages record" holds the number of rows, and then the number of tokens in each column.
+        let indexed = try database.row("SELECT block FROM memories_fts_data WHERE id = 1", []) { record in
+            record.blob(0).withUnsafeBytes(MatchedRow.numbers)
+        }
+        totals.rows += indexed?.first ?? 0
+        totals.tokens += indexed?.dropFirst().reduce(0, &+) ?? 0
+        return totals
+    }
+}
+
+/// The size of a set of texts, as BM25 needs it.
+struct TextTotals: Hashable {
+    var rows = 0
+    var tokens = 0
+
+    /// The average number of tokens per row, which is always positive.
+    var averageLength: Double { Double(max(1, tokens)) / Double(max(1, rows)) }
+
+    mutating func add(length: Int) { self = TextTotals(rows: rows + 1, tokens: tokens + length) }
+    mutating func remove(length: Int) { self = TextTotals(rows: rows - 1, tokens: tokens - length) }
+}
+
+extension Database {
+    /// Returns the tail of the open read transaction.
+    fileprivate func textTail() throws(StoreError) -> TextTail {
+        if let currentTail { return currentTail }
+        // Take the earlier tail, so that an interrupted read cannot leave it half extended.
+        let tail = try TextTail.read(self, extending: earlierTail.take())
+        currentTail = tail
+        return tail
+    }
+
+    /// Call it when a read transaction begins, so that the tail is extended before its next use.
+    func expireTextTail() { earlierTail = currentTail.take() ?? earlierTail }
+
+    /// Returns the token count of the text that the full-text index has for a row, if any.
+    func indexedLength(of number: Int64) throws(StoreError) -> Int? {
+        try row("SELECT sz FROM memories_fts_docsize WHERE id = ?1", [.integer(number)]) {
+            $0.withBytes(0, MatchedRow.length(ofSizes:))
+        }
+    }
+}
