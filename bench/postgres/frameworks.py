@@ -48,7 +48,7 @@ def sentence(length: int) -> str:
 
 def require(is_right: object, what: str) -> None:
     if not is_right:
-        sys.exit(f"compare: {what} gave a wrong result")
+        sys.exit(f"frameworks: {what} gave a wrong result")
 
 
 def free_port() -> int:
@@ -92,7 +92,7 @@ def postgres(directory: Path) -> Iterator[str]:
     def run(tool: str, *arguments: str) -> None:
         command = [f"{tools}/{tool}", f"--pgdata={home}/data", *arguments]
         if subprocess.run(command, cwd=home, user=user, group=user, stdout=subprocess.DEVNULL).returncode:
-            sys.exit(f"compare: {tool} failed; choose a directory that the user {user or 'running this'} can reach")
+            sys.exit(f"frameworks: {tool} failed; choose a directory that the user {user or 'running this'} can reach")
 
     run("initdb", "--username=bench", "--pwfile=password", "--auth=scram-sha-256", "--encoding=UTF8", "--locale=C")
     run("pg_ctl", "start", "--log=log", f"--options=-h 127.0.0.1 -p {port} -k ''")
@@ -205,7 +205,7 @@ def query_among(url: str, count: int, mode: str) -> Operation:
         if pending < fewest:
             fewest, deadline = pending, time.monotonic() + 120
         elif time.monotonic() > deadline:
-            sys.exit(f"compare: the node has stopped computing vectors, with {pending} texts left")
+            sys.exit(f"frameworks: the node has stopped computing vectors, with {pending} texts left")
         # The last pause is for the few vectors that a query computes itself, and so does not report as pending.
         time.sleep(2 if mode == "hybrid" else 0)
     return lambda: require(records.find(f"{count}", query=sentence(4), limit=10), "query")
