@@ -18,6 +18,7 @@ import Testing
         options.rate = 60
         options.clients = 6
         options.sabotage = sabotage
+        if sabotage != nil { options.proofTime = .zero }
         options.usesTLS = usesTLS
         let result = try await Run(options) { _ in }.run()
         let files = try FileManager.default.contentsOfDirectory(atPath: directory.path)

@@ -44,16 +44,12 @@ public final class FaultSchedule: Sendable {
 
     public var results: [String: Tally] { tallies.withLock { $0 } }
 
-    /// The minimum total time allowed for a fault that is not proven yet. Some faults need seconds of preparation, and
-    /// a snapshot that follows another takes over a minute.
-    private static let minimumOvertime = Duration.seconds(100)
-
     /// Injects faults until the time is up and every kind is proven, or until the goal is reached, and heals the last
     /// one.
     ///
-    /// Unproven kinds are retried until three times `time` has passed, but at least `minimumOvertime`. After that,
-    /// `check` reports them.
-    public func run(for time: Duration) async throws(HarnessError) {
+    /// Unproven kinds are retried until three times `time` has passed, but at least for `proofTime`. After that, `check`
+    /// reports them.
+    public func run(for time: Duration, proofTime: Duration) async throws(HarnessError) {
         guard !nemeses.isEmpty else {
             await pause(time)
             return
@@ -66,8 +62,7 @@ public final class FaultSchedule: Sendable {
         while goal?.shouldContinue(after: results) ?? true {
             let missing = nemeses.filter { results[$0.name]?.proven ?? 0 == 0 }
             if ContinuousClock.now >= deadline {
-                if goal != nil || missing.isEmpty || ContinuousClock.now >= begun + max(time * 3, Self.minimumOvertime)
-                {
+                if goal != nil || missing.isEmpty || ContinuousClock.now >= begun + max(time * 3, proofTime) {
                     return
                 }
                 order = missing

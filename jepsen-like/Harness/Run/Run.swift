@@ -148,7 +148,7 @@ public struct Run: Sendable {
         async let working: [Worker] = ClientPool(bed: bed, workload: workload, options: options).work()
         await pause(.seconds(1))
         let injecting = await attempt { () async throws(HarnessError) in
-            try await schedule.run(for: .seconds(options.seconds))
+            try await schedule.run(for: .seconds(options.seconds), proofTime: options.proofTime)
         }
         bed.stopClients()
         var workers = await working

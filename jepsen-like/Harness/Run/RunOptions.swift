@@ -13,6 +13,9 @@ public struct RunOptions: Sendable {
     public var nodes = 5
     /// The duration of the fault phase, which follows one second without faults.
     public var seconds = 30
+    /// The least time for which a fault is retried until it is proven. Some faults need seconds of preparation, and a
+    /// snapshot that follows another takes over a minute.
+    public var proofTime = Duration.seconds(100)
     /// If set, the run ends after this many proven faults instead of after `seconds`.
     public var goal: FaultGoal?
     /// The total operations per second of all clients.
