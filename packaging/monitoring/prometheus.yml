@@ -15,3 +15,8 @@ scrape_configs:
     #   tls_config: {ca_file: /etc/prometheus/mneme/ca.crt}
     static_configs:
       - targets: ["127.0.0.1:9077", "127.0.0.1:9078", "127.0.0.1:9079"]
+
+  # If mneme-index runs, use one job for the instances that feed one cluster. Its name must begin with "mneme-index".
+  # - job_name: mneme-index
+  #   static_configs:
+  #     - targets: ["127.0.0.1:9277"]

@@ -81,7 +81,7 @@ def render(site: Site, *flags: str) -> list[Manifest]:
     text = site.tool("helm", "template", "mneme", CHART, "--namespace=default", *flags)
     manifests = [one for one in yaml.safe_load_all(text) if one]
     for manifest in manifests:
-        if manifest["kind"] != "ServiceMonitor":
+        if manifest["kind"] not in ("ServiceMonitor", "PodMonitor"):
             for version in ("1.28", validator.latest_version()):
                 validator.validate(manifest, version, strict=True)
     return manifests
@@ -242,6 +242,16 @@ def try_values(site: Site) -> None:
     assert [one["metadata"]["name"] for one in manifests
             if one["kind"] == "Service" and monitored <= one["metadata"]["labels"].items()] == ["mneme-nodes"]
     passed("chart: the usual values reach valid manifests")
+
+    index = [f"--set=index.{one}" for one in ("enabled=true", "postgresSecret=database", "keySecret=reader")]
+    manifests = render(site, *usual, *index)
+    template = only(manifests, "Deployment")["spec"]["template"]
+    labels, (container,) = template["metadata"]["labels"].items(), template["spec"]["containers"]
+    secrets = {one["name"]: one["valueFrom"]["secretKeyRef"]["name"] for one in container["env"] if "valueFrom" in one}
+    assert secrets == {"MNEME_API_KEY": "reader", "MNEME_INDEX_POSTGRES": "database"}
+    assert container["image"].endswith("-index") and not selector.items() <= labels
+    assert only(manifests, "PodMonitor")["spec"]["selector"]["matchLabels"].items() <= labels
+    passed("chart: mneme-index has its own pods, key and monitor")
 
     # `helm upgrade --reuse-values` from release 0.2.0 has `founded`, and lacks the values that were added since.
     released = ("image nodes existingKeySecret tlsSecret storage service networkPolicy extraArgs resources "

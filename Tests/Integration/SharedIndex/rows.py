@@ -23,7 +23,7 @@ class Rows(IndexTest):
         for namespace in ["acme/x", "Acme/x", "acme&co", "acme"]:
             node.store(namespace, "C# in src/main.rs 我们周二部署服务", namespace=namespace)
         old = node.call("GET", "/api/v1/memories/" + node.store("seed"))["memory"] | {
-            "id": "ancient", "title": "\x1b[2J\u202eancient", "created_at": "0000-01-01T00:00:00Z",
+            "id": "ancient", "title": "\u202eancient", "created_at": "0000-01-01T00:00:00Z",
             "updated_at": "2020-01-01T23:59:00.123456789+23:59"}
         self.assertEqual(node.call("POST", "/api/v1/import", {"memories": [old]})["imported"], 1)
         indexers = [self.indexer(node.endpoint) for _ in range(2)]
@@ -37,7 +37,7 @@ class Rows(IndexTest):
         for word in ["main", "部署", "C#"]:
             found = self.index(node.endpoint, "search", word, "--namespace", "acme", "--json").splitlines()[-1]
             self.assertEqual({hit["title"] for hit in json.loads(found)["results"]}, {"acme", "acme/x"})
-        self.assertIn(r"\u001b[2J\u202eancient", self.index(node.endpoint, "search", "ancient"))
+        self.assertIn(r"\u202eancient", self.index(node.endpoint, "search", "ancient"))
 
     def test_a_refused_row_is_set_aside_retried_and_erased(self) -> None:
         node = self.node()

@@ -80,14 +80,14 @@ serviceAccountName: {{ quote . }}
 {{- end }}
 {{- end -}}
 
-{{/* The variables, mounts and volumes with which a job calls the cluster as its administrator. */}}
+{{/* The variables, mounts and volumes with which a job calls the cluster: as its administrator, or with `clientKeySecret`. */}}
 {{- define "mneme.clientEnv" -}}
 - name: MNEME_ENDPOINTS
   value: {{ include "mneme.endpoints" . }}
 - name: MNEME_API_KEY
   valueFrom:
     secretKeyRef:
-      name: {{ include "mneme.keySecret" . }}
+      name: {{ .clientKeySecret | default (include "mneme.keySecret" .) }}
       key: key
 {{- if .Values.tlsSecret }}
 - name: MNEME_CERTS
