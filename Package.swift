@@ -338,7 +338,8 @@ let tests: [Target] = [
         name: "ServerTests",
         dependencies: [
             "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "MnemeHTTPClient",
-            "Operations", "Posix", "Raft", "RaftTCP", "Server", "Service", "StateMachine", "TestSupport", logging,
+            "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Server", "Service", "StateMachine", "TestSupport",
+            logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
     .testTarget(

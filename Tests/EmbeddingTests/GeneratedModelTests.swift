@@ -4,18 +4,6 @@ import Testing
 
 @testable import Embedding
 
-/// Reranker helpers for `GeneratedModelTests`.
-extension TextReranker {
-    func logits(_ texts: [String], _ question: String) -> [Float] {
-        var logits: [Float] = []
-        score(texts, for: question) {
-            logits += $0
-            return true
-        }
-        return logits
-    }
-}
-
 /// Runs the network with generated weights, so that it is tested even when no model has been downloaded.
 @Suite struct GeneratedModelTests {
     private static let vocabulary = ["[UNK]", "[CLS]", "[SEP]", "sea", "hill", "town", "query", "passage", ":"]
@@ -61,28 +49,14 @@ extension TextReranker {
     private static let rerankerFile = Result { try file(prefix: "bert.") }
     private static let embedderFile = Result { try file(prefix: "") }
 
-    @Test func `a logit is the same alone and in a batch, and the callback can stop scoring`() throws {
+    @Test func `a logit depends on the text and not on earlier calls, and long inputs are truncated`() throws {
         let reranker = try TextReranker(
             file: Self.rerankerFile.get(), tokenizer: Self.tokenizer(), integers: IntegerKernels.available.first)
-        let together = reranker.logits(Self.texts, "sea")
-        #expect(Set(together).count == Self.texts.count)
-        #expect(together == Self.texts.flatMap { reranker.logits([$0], "sea") })
-        #expect(reranker.logits([], "sea") == [])
-        // The query and the text are both too long, so one pair fills a whole pass.
+        let logits = Self.texts.map { reranker.logit(of: $0, for: "sea") }
+        #expect(Set(logits).count == Self.texts.count)
+        #expect(logits.reversed() == Self.texts.reversed().map { reranker.logit(of: $0, for: "sea") })
         let long = String(repeating: "hill ", count: 300)
-        var passes: [Int] = []
-        reranker.score(["sea", long, long], for: long) {
-            passes.append($0.count)
-            return passes.count < 2
-        }
-        #expect(passes == [1, 1])
-        // Short pairs are batched only until the pass is large enough. Each of these has 24 tokens.
-        passes = []
-        reranker.score(Array(repeating: String(repeating: "hill ", count: 20), count: 3), for: "sea") {
-            passes.append($0.count)
-            return true
-        }
-        #expect(passes == [2, 1])
+        #expect(reranker.logit(of: long, for: long) == reranker.logit(of: long + "sea", for: long + "town"))
     }
 
     @Test(arguments: [false, true])

@@ -77,6 +77,16 @@ extension IntegerKernels {
         }
     }
 
+    @Test func `variants that round the weights alike give the same bits`() {
+        let input = KernelTests.numbers(17 * Self.inputs, seed: 3)
+        let weights = KernelTests.numbers(Self.outputs * Self.inputs, seed: 4)
+        let bias = KernelTests.numbers(Self.outputs, seed: 5)
+        for alike in Dictionary(grouping: IntegerKernels.all, by: \.table.narrow_count).values {
+            let products = alike.map { $0.product(input, weights, bias: bias, MNEME_ACTIVATION_GELU) }
+            #expect(Set(products).count == 1, "\(alike.map(\.name))")
+        }
+    }
+
     @Test func `maximum input levels with equal weights do not overflow the sums`() {
         let levels = (0..<Self.inputs).map { $0 == 0 ? Float(0) : 255 }
         let integers = (0..<Self.outputs * Self.inputs).map { $0 / Self.inputs % 2 == 0 ? Float(1) : -1 }

@@ -44,7 +44,7 @@ import Testing
             #expect(reranker.name == model.repository && reranker.isMultilingual == model.isMultilingual)
             var worst = 0.0
             for row in rows {
-                let logit = reranker.logits([row["text"]?.stringValue ?? ""], row["question"]?.stringValue ?? "")[0]
+                let logit = reranker.logit(of: row["text"]?.stringValue ?? "", for: row["question"]?.stringValue ?? "")
                 worst = max(worst, abs(Double(logit) - (try #require(row["logit"]?.doubleValue))))
             }
             print("maximum logit error: \(worst), with \(integers?.name ?? "floats")")

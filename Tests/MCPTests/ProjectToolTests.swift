@@ -147,6 +147,13 @@ import Testing
         expectSame(await call("recall", "'query':'\(query)'") != Self.nothing, isRelevant)
     }
 
+    @Test func `min_score replaces the usual threshold of relevance`() async {
+        await remember("Maria lives in Lisbon")
+        #expect(await call("recall", "'query':'weather in Lisbon tonight','min_score':'0.2'") != Self.nothing)
+        expectSame(await call("recall", "'query':'Maria in Porto','min_score':0.6"), Self.nothing)
+        #expect(await call("recall", "'query':'Maria','min_score':33").contains("min_score must be 0 to 1"))
+    }
+
     @Test func `results stay within the budget and say what is missing`() async {
         for number in 1...10 { await remember("The lantern number \(number) hangs in the shed behind the house.") }
         expectSame(await texts("recall", "'query':'lantern'").count { $0.hasSuffix("house.") }, 10)

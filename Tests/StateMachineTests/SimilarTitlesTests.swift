@@ -114,6 +114,7 @@ import struct RaftCore.SplitMix64
         try test.apply(.store(storing("swapped", title: "2026-09-03")))
         try test.apply((0..<1_100).map { envelope(.store(storing("n\($0)", title: "2026 note \($0 + 100)"))) })
         #expect(try test.store.loadSimilarTitles(Self.query("cause 2026-03-09")) == ["old"])
+        #expect(try test.store.loadSimilarTitles(Self.query("2026 outage")).first == "old")
     }
 
     @Test func `an installed snapshot replaces the lookups`() throws {

@@ -9,6 +9,7 @@ import JSON
 extension EvalCommand {
     struct GeneratedSet: Sendable {
         var set: LabelledSet
+        var unanswerable: [Unanswerable]
         var fingerprint: String
         var summary: JSONObject
     }
@@ -62,7 +63,8 @@ extension EvalCommand {
         summary["until"] = .string(until)
         summary["memories"] = .integer(Int64(set.memories.count))
         summary["questions"] = .object(counts)
-        return GeneratedSet(set: set, fingerprint: fingerprint, summary: summary)
+        let unanswerable = Unanswerable.questions(for: set, Sampler(seed: seed ^ (1 << 62), split: split))
+        return GeneratedSet(set: set, unanswerable: unanswerable, fingerprint: fingerprint, summary: summary)
     }
 
     /// Evaluates the node at `--endpoint`, or starts one with `--serve` and stops it again even after an error.
@@ -71,7 +73,7 @@ extension EvalCommand {
             let node = try await ServedNode.start(
                 executable: serve, flags: serveFlags.split(separator: " ").map(String.init))
             do {
-                try await evaluate(made, at: node.endpoint)
+                try await evaluate(made, at: node.endpoint, served: node)
             } catch {
                 try await node.stop()
                 throw error
@@ -82,7 +84,7 @@ extension EvalCommand {
         }
     }
 
-    private func evaluate(_ made: GeneratedSet, at endpoint: Endpoint) async throws {
+    private func evaluate(_ made: GeneratedSet, at endpoint: Endpoint, served: ServedNode? = nil) async throws {
         let node = RecallNode(endpoint: endpoint, isPlain: plain, explains: explain)
         try await node.requireEmptyStore()
         if !plain, modeList.contains(where: \.reranks) { try await node.requireReranker() }
@@ -91,18 +93,26 @@ extension EvalCommand {
             try await node.client.link(from: new, to: old, relation: "supersedes")
         }
         try await node.waitForVectors()
-        let measurement = Measurement(node: node, queries: made.set.queries)
+        let measurement = Measurement(node: node, queries: made.set.queries, served: served)
         if let query = made.set.queries.first, let mode = modeList.first,
             try await !node.preservesAccessCounts(query, mode: mode)
         {
             print("\nnote: this node counts measuring as use; compare modes in runs of their own (--modes NAME)")
         }
-        print("\nbefore use")
+        let machine = try served?.machine()
+        print("\nprocessor: \(machine ?? "that of the node at \(endpoint)")")
+        print("\nbefore use" + (modeList.contains(where: \.usesNodeSettings) ? "; settings is the node's default" : ""))
         let before = try await measureAll(measurement)
         var report = EvalReport(fingerprint: made.fingerprint, before: before, after: [], rounds: rounds)
         report.residentBytes = try await node.residentBytes()
+        report.machine = machine
+        if minScore > 0, !plain, !languages, let first = before.first, first.mode.ranking != "compat" {
+            let result = try await measurement.measure(minScore: minScore, against: first, made.unanswerable)
+            print("\n" + result.text)
+            report.minScore = result
+        }
         if languages { print("\n" + EvalReport.languages(before)) }
-        if let last = before.last { print("\n" + EvalReport.worst(last, of: made.set)) }
+        if let first = before.first { print("\n" + EvalReport.worst(first, of: made.set)) }
         if let bytes = report.residentBytes {
             print("\nmemory of the node: \(bytes >> 20) MiB resident, models included")
         }
@@ -124,7 +134,7 @@ extension EvalCommand {
         for mode in modeList {
             results.append(try await measurement.measure(mode))
         }
-        print(EvalReport.summary(results))
+        print(EvalReport.summary(results) + "\n\n" + EvalReport.costs(results))
         if details || results.count == 1 {
             for result in results { print("\n" + EvalReport.details(result)) }
         }

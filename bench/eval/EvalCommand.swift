@@ -40,8 +40,10 @@ struct EvalCommand: AsyncParsableCommand {
     var kinds: String?
     @Option(help: "The last day of the simulated period, as YYYY-MM-DD.")
     var until = "2026-10-31"
-    @Option(help: "The rankings to measure, separated by commas.")
-    var modes = RecallMode.known.joined(separator: ",")
+    @Option(help: "The rankings to measure, separated by commas; settings is what the node does by default.")
+    var modes = RecallMode.usual.joined(separator: ",")
+    @Option(help: "The min_score to measure in the first mode, with unanswerable questions. 0 skips this.")
+    var minScore = 0.33
     @Option(help: "The number of times that all queries run with access tracking before the second measurement.")
     var rounds = 4
     @Option(help: "The ranking to use during those rounds.")
@@ -71,6 +73,7 @@ struct EvalCommand: AsyncParsableCommand {
             throw ValidationError("--memories must be 1 to 100000, --questions at least 1, --rounds at least 0")
         }
         if EvalCommand.day(until) == nil { throw ValidationError("--until must be a date such as 2026-10-31") }
+        guard (0...1).contains(minScore) else { throw ValidationError("--min-score must be 0 to 1") }
         if modeList.isEmpty { throw ValidationError("--modes names no ranking") }
     }
 

@@ -13,6 +13,22 @@ struct EvalReport: Sendable {
     var rounds: Int
     /// The node's resident memory after the first measurement.
     var residentBytes: Int?
+    /// The processor, if the node runs on this machine.
+    var machine: String?
+    var minScore: MinScoreResult?
+
+    /// Formats what a query costs in each mode.
+    static func costs(_ results: [ModeResult]) -> String {
+        var table = TextTable([("mode", .left), ("candidates read", .right), ("least", .right), ("CPU ms", .right)])
+        for result in results {
+            table.add([
+                result.mode.ranking, String(format: "%.1f", result.meanRerankedCount),
+                "\(result.rerankedCounts.min() ?? 0)",
+                result.cpuMillisecondsPerQuery.map { String(format: "%.1f", $0) } ?? "unknown",
+            ])
+        }
+        return table.text
+    }
 
     /// Formats the overall scores of all modes as one table.
     static func summary(_ results: [ModeResult]) -> String {
@@ -124,6 +140,8 @@ struct EvalReport: Sendable {
         object["fingerprint"] = .string(fingerprint)
         object["rounds_of_use"] = .integer(Int64(rounds))
         if let residentBytes { object["resident_bytes"] = .integer(Int64(residentBytes)) }
+        object["processor"] = machine.map(JSONValue.string)
+        object["min_score"] = minScore.map { .object($0.json) }
         object["before_use"] = .object(EvalReport.byMode(before))
         if !after.isEmpty { object["after_use"] = .object(EvalReport.byMode(after)) }
         return object

@@ -63,13 +63,24 @@ struct ModeResult: Sendable {
     var byLanguage: [String: Score] = [:]
     /// The queries with no relevant result in the top 10, each with the id of its top result.
     var misses: [(question: EvalQuery, first: String?)] = []
+    /// The other queries, each with its relevant results in the top 10.
+    var answered: [(question: EvalQuery, answers: [String])] = []
+    /// For each reranked query, the number of candidates that the reranker read.
+    var rerankedCounts: [Int] = []
+    /// The CPU time of the node for all queries, if the evaluation has started the node.
+    var cpuSeconds: Double?
+
+    var cpuMillisecondsPerQuery: Double? { cpuSeconds.map { 1_000 * $0 / Double(max(1, total.queryCount)) } }
+    var meanRerankedCount: Double { Double(rerankedCounts.reduce(0, +)) / Double(max(1, rerankedCounts.count)) }
 
     mutating func add(_ query: EvalQuery, _ reply: RecallNode.Reply) {
         total.add(query, reply)
         byKind[query.kind, default: Score()].add(query, reply)
         if query.kind.isAboutConversation { conversations.add(query, reply) }
         if let language = query.language { byLanguage[language, default: Score()].add(query, reply) }
-        if Set(query.relevant).isDisjoint(with: reply.ids.prefix(10)) { misses.append((query, reply.ids.first)) }
+        let answers = reply.ids.prefix(10).filter(query.relevant.contains)
+        if answers.isEmpty { misses.append((query, reply.ids.first)) } else { answered.append((query, answers)) }
+        if let count = reply.rerankedCount { rerankedCounts.append(count) }
         if query.namespace == nil {
             wholeStore.add(query, reply)
             byKindWholeStore[query.kind, default: Score()].add(query, reply)
@@ -83,6 +94,8 @@ struct ModeResult: Sendable {
         for (kind, score) in byKind { kinds[kind.rawValue] = .object(score.json) }
         var object = JSONObject()
         object["total"] = .object(total.json)
+        object["candidates_read"] = .double(meanRerankedCount)
+        object["cpu_ms"] = cpuMillisecondsPerQuery.map(JSONValue.double)
         object["by_kind"] = .object(kinds)
         var languages = JSONObject()
         for (language, score) in byLanguage { languages[language] = .object(score.json) }
@@ -100,6 +113,8 @@ struct ModeResult: Sendable {
 struct Measurement: Sendable {
     let node: RecallNode
     let queries: [EvalQuery]
+    /// The process of the node, if the evaluation has started it.
+    let served: ServedNode?
     private static let warmUp = 20
 
     func measure(_ mode: RecallMode) async throws -> ModeResult {
@@ -107,10 +122,12 @@ struct Measurement: Sendable {
             _ = try await node.recall(query, mode: mode, touches: false)
         }
         var result = ModeResult(mode: mode)
+        let cpuBefore = try served?.cpuSeconds()
         for query in queries {
             try Task.checkCancellation()
             result.add(query, try await node.recall(query, mode: mode, touches: false))
         }
+        if let cpuBefore { result.cpuSeconds = try served.map { try $0.cpuSeconds() - cpuBefore } }
         return result
     }
 

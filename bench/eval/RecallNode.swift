@@ -3,10 +3,11 @@ import JSON
 
 /// A ranking configuration to evaluate.
 struct RecallMode: Hashable, Sendable {
-    /// The value of the request's `ranking` field. The exception is `rerank`, which sends the default ranking and is
-    /// the only mode that enables the reranker.
+    /// The value of the request's `ranking` field, with two exceptions. `settings` leaves the ranking and the reranker to
+    /// the node, and `rerank` sends the default ranking and requires the reranker. All others disable the reranker.
     var ranking: String
-    static let known = ["keyword", "vector", "compat", "default", "rerank"]
+    static let usual = ["settings", "keyword", "vector", "compat", "default"]
+    var usesNodeSettings: Bool { ranking == "settings" }
     var reranks: Bool { ranking == "rerank" }
 }
 
@@ -21,6 +22,8 @@ struct RecallNode: Sendable {
         var nanoseconds: Int64
         /// The access count of the top result.
         var firstAccessCount: Int?
+        /// The number of candidates that the reranker read, if it was used.
+        var rerankedCount: Int?
     }
 
     static let limit = 20
@@ -102,16 +105,20 @@ struct RecallNode: Sendable {
         }
     }
 
-    func recall(_ query: EvalQuery, mode: RecallMode, touches: Bool) async throws -> Reply {
+    func recall(_ query: EvalQuery, mode: RecallMode, touches: Bool, minScore: Double? = nil) async throws -> Reply {
         var body = JSONObject()
         body["context"] = .string(query.text)
         body["limit"] = .integer(Int64(RecallNode.limit))
         if let namespace = query.namespace { body["namespace"] = .string(namespace) }
+        if let minScore { body["min_score"] = .double(minScore) }
         if !isPlain {
-            body["ranking"] = .string(mode.reranks ? "default" : mode.ranking)
-            body["rerank"] = .bool(mode.reranks)
+            if !mode.usesNodeSettings {
+                body["ranking"] = .string(mode.reranks ? "default" : mode.ranking)
+                body["rerank"] = .bool(mode.reranks)
+            }
             body["touch"] = .bool(touches)
-            if explains { body["explain"] = .bool(true) }
+            // Only an explained response has the number of candidates read.
+            if explains || mode.usesNodeSettings || mode.reranks { body["explain"] = .bool(true) }
         }
         let request = ClientRequest(method: "POST", target: "/api/v1/recall", body: JSONValue.object(body).encoded())
         let began = ContinuousClock.now
@@ -124,7 +131,8 @@ struct RecallNode: Sendable {
         return Reply(
             ids: memories.compactMap { $0["id"]?.stringValue },
             nanoseconds: seconds * 1_000_000_000 + attoseconds / 1_000_000_000,
-            firstAccessCount: memories.first?["access_count"]?.integerValue)
+            firstAccessCount: memories.first?["access_count"]?.integerValue,
+            rerankedCount: document["reranked"]?.integerValue)
     }
 
     /// Whether queries with `touch` off leave access counts unchanged. A server that ignores `touch` records every

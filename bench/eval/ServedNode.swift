@@ -61,6 +61,29 @@ struct ServedNode: Sendable {
         return Int(digits)
     }
 
+    /// Returns the CPU time that the node has used.
+    func cpuSeconds() throws -> Double {
+        var (clock, time) = (clockid_t(), timespec())
+        guard clock_getcpuclockid(child.processID, &clock) == 0, clock_gettime(clock, &time) == 0 else {
+            throw EvalError("the CPU time of the node cannot be read; it may have exited")
+        }
+        return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
+    }
+
+    /// Names the processor, and the reranker's kernels if the node has logged them.
+    func machine() throws -> String {
+        func value(after mark: String, inLineWith word: String, of path: String) throws -> String? {
+            let line = try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n").first {
+                $0.contains(word)
+            }
+            return line?.firstRange(of: mark).flatMap { line?[$0.upperBound...] }.map(String.init)
+        }
+        let name = try value(after: ": ", inLineWith: "model name", of: "/proc/cpuinfo") ?? "unknown"
+        let kernels = try value(after: ", ", inLineWith: "reranker cross-encoder/", of: directory.path + "/output")
+        return "\(name), \(ProcessInfo.processInfo.activeProcessorCount) cores"
+            + (kernels.map { "; kernels: " + $0 } ?? "")
+    }
+
     func stop() async throws {
         await ServedNode.terminate(child)
         try directory.remove()

@@ -74,6 +74,8 @@ struct RecallCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Only memories visible to an agent in this namespace.") var asAgent: String?
     @Option(name: .long, help: "Maximum total size of the results, in tokens.") var budgetTokens: Int?
     @Option(name: .shortAndLong, help: "Only this tier: short, mid or long.") var tier: String?
+    @Option(name: .long, help: "Omit memories with a lower relevance, 0 to 1; 0.33 suits the default model.")
+    var minScore: Double?
     @Option(name: .long, help: "Ranking method: default, compat, keyword or vector.") var ranking: String?
     @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
     @Flag(name: .long, help: "Show the components of each score.") var explain = false
@@ -93,6 +95,7 @@ struct RecallCommand: AsyncParsableCommand {
         var manner = RecallManner(
             ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
             quotes: snippet)
+        manner.minScore = minScore
         manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
         let page = try await client.memoryClient().recall(
             context, filter, budgetTokens: budgetTokens, manner: manner, consistency: read.consistency)

@@ -13,8 +13,8 @@ struct RerankFlags: ParsableArguments {
     var rerank: String?
     @Option(help: "Name or directory of the reranker. (default: the one downloaded by `mneme model fetch`)")
     var rerankModel: String?
-    @Option(help: "Number of top candidates to rerank, 1 to 100.")
-    var rerankCandidates = RerankFlags.defaults.candidatesMax
+    @Option(help: "Number of top candidates to rerank, 1 to 100. (default: 20, or 30 with a budget of 500 ms or more)")
+    var rerankCandidates: Int?
     @Option(help: "Time budget per recall in milliseconds, 1 to 10000; fewer candidates are reranked to meet it.")
     var rerankBudgetMs = RerankFlags.defaults.budgetMilliseconds
 
@@ -22,7 +22,7 @@ struct RerankFlags: ParsableArguments {
         if let rerank, RerankerChoice.Use(rawValue: rerank.lowercased()) == nil {
             throw ValidationError("--rerank must be on, request or off (got '\(rerank)')")
         }
-        guard (1...100).contains(rerankCandidates) else {
+        if let rerankCandidates, !(1...100).contains(rerankCandidates) {
             throw ValidationError("--rerank-candidates must be 1 to 100 (got \(rerankCandidates))")
         }
         guard (1...10_000).contains(rerankBudgetMs) else {
@@ -34,7 +34,7 @@ struct RerankFlags: ParsableArguments {
         var choice = RerankerChoice()
         choice.use = rerank.flatMap { RerankerChoice.Use(rawValue: $0.lowercased()) }
         choice.directory = rerankModel
-        choice.options.candidatesMax = rerankCandidates
+        choice.options.candidates = rerankCandidates
         choice.options.budgetMilliseconds = rerankBudgetMs
         return choice
     }

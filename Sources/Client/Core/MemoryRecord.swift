@@ -30,6 +30,9 @@ public struct MemoryRecord: Hashable, Sendable {
     public var accessCount: Int { fields["access_count"]?.integerValue ?? 0 }
     /// The relevance score. Only recall results have one.
     public var score: Double? { fields["score"]?.doubleValue }
+    /// How closely the memory is related to the query, from 0 to 1. Only results of a recall with
+    /// `RecallManner.minScore` have one.
+    public var relevance: Double? { fields["relevance"]?.doubleValue }
     /// The best-matching passage. Only results of a recall with `RecallManner.quotes` have one.
     public var snippet: String? { fields["snippet"]?.stringValue }
     /// The id of the current memory. Only recall results that are superseded have one.

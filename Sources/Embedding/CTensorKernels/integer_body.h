@@ -14,8 +14,8 @@
 // DOT(sums, levels, weights) adds to each 32-bit lane the four products of the bytes in that lane, exactly. A level is
 // LEVEL_MIN to LEVEL_MIN + 255: x86 multiplies unsigned bytes with signed ones, ARM signed with signed.
 //
-// AVX2 has no such instruction and leaves DOT unset. It adds NARROW_COUNT products in 16 bits before it widens their
-// sum; `weight_unit` sees to it that they fit. COARSER, if set, is the variant's field of that name.
+// AVX2 and AVX-512BW have no such instruction and leave DOT unset. They add NARROW_COUNT products in 16 bits before they
+// widen their sum; `weight_unit` sees to it that they fit. COARSER, if set, is the variant's field of that name.
 
 #ifndef NARROW_COUNT
 #define NARROW_COUNT 1
@@ -125,13 +125,20 @@ INLINED row_range VARIANT(round_row)(const float *input, size_t count, uint8_t *
 }
 
 #define STEPS ((NARROW_COUNT + 1) / 2)
+#if LANES == 16
+#define X86_VECTOR __m512i
+#define X86(operation) _mm512_##operation
+#else
+#define X86_VECTOR __m256i
+#define X86(operation) _mm256_##operation
+#endif
 
 // Adds the products of the next 4 * STEPS inputs to the sums of a tile. The weights of the next panel, `ahead` bytes
 // further on, are fetched into the second-level cache meanwhile, which saves a tenth of the time.
 INLINED void VARIANT(add_products)(const int rows, ints sums[TILE_ROWS][TILE_VECTORS], const uint8_t *levels,
                                    size_t inputs, const int8_t *weights, size_t ahead) {
 #ifndef DOT
-    __m256i narrow[TILE_ROWS][TILE_VECTORS];
+    X86_VECTOR narrow[TILE_ROWS][TILE_VECTORS];
 #endif
 #pragma clang loop unroll(full)
     for (int step = 0; step < STEPS; step++, levels += 4, weights += 4 * MNEME_PANEL_WIDTH) {
@@ -149,13 +156,13 @@ INLINED void VARIANT(add_products)(const int rows, ints sums[TILE_ROWS][TILE_VEC
 #ifdef DOT
                 sums[row][part] = DOT(sums[row][part], left, right[part]);
 #else
-                __m256i pairs = _mm256_maddubs_epi16((__m256i)left, (__m256i)right[part]);
-                narrow[row][part] = step ? _mm256_add_epi16(narrow[row][part], pairs) : pairs;
+                X86_VECTOR pairs = X86(maddubs_epi16)((X86_VECTOR)left, (X86_VECTOR)right[part]);
+                narrow[row][part] = step ? X86(add_epi16)(narrow[row][part], pairs) : pairs;
                 // Keeps the sum in a register at this point. Otherwise the compiler reorders the additions, runs out of
                 // registers, and the product takes a fifth longer.
-                if (STEPS > 1) __asm__ volatile("" : "+x"(narrow[row][part]));
+                if (STEPS > 1) __asm__ volatile("" : "+v"(narrow[row][part]));
                 if (step < STEPS - 1) continue;
-                sums[row][part] += (ints)_mm256_madd_epi16(narrow[row][part], _mm256_set1_epi16(1));
+                sums[row][part] += (ints)X86(madd_epi16)(narrow[row][part], X86(set1_epi16)(1));
 #endif
             }
         }
@@ -268,6 +275,8 @@ static const mneme_integer_kernels VARIANT(integer_kernels) = {
 #undef TILE_VECTORS
 #undef TILE_ROWS
 #undef STEPS
+#undef X86_VECTOR
+#undef X86
 #undef FOUR_LANES
 #undef ALL_LANES
 #undef PARTNER

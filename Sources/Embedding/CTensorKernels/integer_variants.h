@@ -112,6 +112,30 @@ void mneme_round_weights(const mneme_integer_kernels *kernels, const float *weig
 #define COARSER &integer_kernels_avx2_coarse
 #include "integer_body.h"
 
+// The same two with vectors twice as wide. Their results are the same in every bit.
+#define SUFFIX avx512_bw_coarse
+#define FLOATS avx512
+#define VARIANT_NAME "AVX-512 BW"
+#define ATTRIBUTES __attribute__((target("avx512f,avx512vl,avx512dq,avx512bw,avx2,fma")))
+#define LANES 16
+#define TILE_VECTORS 2
+#define TILE_ROWS 6
+#define LEVEL_MIN 0
+#define NARROW_COUNT 8
+#include "integer_body.h"
+
+#define SUFFIX avx512_bw
+#define FLOATS avx512
+#define VARIANT_NAME "AVX-512 BW"
+#define ATTRIBUTES __attribute__((target("avx512f,avx512vl,avx512dq,avx512bw,avx2,fma")))
+#define LANES 16
+#define TILE_VECTORS 2
+#define TILE_ROWS 6
+#define LEVEL_MIN 0
+#define NARROW_COUNT 2
+#define COARSER &integer_kernels_avx512_bw_coarse
+#include "integer_body.h"
+
 #define SUFFIX avx_vnni
 #define FLOATS avx2
 #define VARIANT_NAME "AVX-VNNI"
@@ -159,12 +183,13 @@ static int has_avx_vnni(void) {
 
 // There is no portable variant: without an instruction that multiplies bytes, floats are faster.
 const mneme_integer_kernels *mneme_integer_kernels_at(size_t index) {
-    const mneme_integer_kernels *found[3];
+    const mneme_integer_kernels *found[4];
     size_t count = 0;
 #if defined(__x86_64__)
     const mneme_kernels *floats = mneme_kernels_at(0);
     if (floats == &kernels_avx512 && __builtin_cpu_supports("avx512vnni")) found[count++] = &integer_kernels_avx512_vnni;
     if (floats != &kernels_portable && has_avx_vnni()) found[count++] = &integer_kernels_avx_vnni;
+    if (floats == &kernels_avx512) found[count++] = &integer_kernels_avx512_bw;
     if (floats != &kernels_portable) found[count++] = &integer_kernels_avx2;
 #elif defined(__aarch64__) && defined(__linux__)
     if (getauxval(AT_HWCAP) & HWCAP_ASIMDDP) found[count++] = &integer_kernels_neon;

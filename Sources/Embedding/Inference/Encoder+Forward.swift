@@ -57,22 +57,20 @@ extension Encoder {
         }
     }
 
-    /// Computes the final hidden state of each text's first token, which is the classifier's input.
+    /// Computes the final hidden state of a text's first token, which is the classifier's input.
     /// - Parameters:
-    ///   - texts: As for `embed`. No text may be empty.
-    ///   - secondSegmentStart: The token position at which the second segment starts in every text.
-    /// - Returns: `width` floats for each text, stored consecutively in `scratch`.
-    func firstStates(
-        _ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch
-    ) -> UnsafePointer<Float> {
+    ///   - text: Token IDs as for `embed`, at least one.
+    ///   - secondSegmentStart: The token position at which the second segment starts.
+    /// - Returns: `width` floats in `scratch`.
+    func firstState(of text: [Int32], secondSegmentStart: Int, scratch: EncoderScratch) -> UnsafePointer<Float> {
+        let texts: ArraySlice = [text]
         let count = lookUp(texts, secondSegmentStart: secondSegmentStart, scratch: scratch)
         for (index, layer) in layers.enumerated() {
             // In the last layer the other tokens serve only as keys and values. Dropping them saves an eighth of the
             // work.
             let isLast = index == layers.count - 1
             attend(texts, count, in: layer, firstTokensOnly: isLast, scratch: scratch)
-            if isLast { keepFirstRows(of: texts, scratch: scratch) }
-            finish(layer, rows: isLast ? texts.count : count, scratch: scratch)
+            finish(layer, rows: isLast ? 1 : count, scratch: scratch)
         }
         return UnsafePointer(scratch.state)
     }
@@ -122,15 +120,6 @@ extension Encoder {
         apply(layer.up, to: scratch.state, rows, width, innerWidth, MNEME_ACTIVATION_GELU, into: scratch.wide, scratch)
         apply(layer.down, to: scratch.wide, rows, innerWidth, width, into: scratch.change, scratch)
         normalize(scratch.state, plus: scratch.change, rows, by: layer.outputNorm)
-    }
-
-    private func keepFirstRows(of texts: ArraySlice<[Int32]>, scratch: EncoderScratch) {
-        var offset = 0
-        for (row, text) in texts.enumerated() {
-            (scratch.state + row * width).update(from: scratch.state + offset * width, count: width)
-            (scratch.change + row * width).update(from: scratch.change + offset * width, count: width)
-            offset += text.count
-        }
     }
 
     private func apply(

@@ -122,7 +122,6 @@ public final class TextEmbedder: Sendable {
             model.embed(pass[...], scratch: scratch) {
                 vectors.append(Array(UnsafeBufferPointer(start: $0, count: model.width)))
             }
-            return true
         }
         return vectors
     }
@@ -130,23 +129,18 @@ public final class TextEmbedder: Sendable {
 
 extension EncoderScratch {
     /// Groups texts into forward passes, preserving their order.
-    /// - Parameters:
-    ///   - tokensEnough: A pass that has at least this many tokens takes no further text.
-    ///   - body: Processes one pass, and returns whether to continue.
-    static func forEachPass(
-        of texts: some Sequence<[Int32]>, tokensEnough: Int = tokensMax, _ body: ([[Int32]]) -> Bool
-    ) {
+    static func forEachPass(of texts: some Sequence<[Int32]>, _ body: ([[Int32]]) -> Void) {
         var pass: [[Int32]] = []
         var tokenCount = 0
         for ids in texts {
-            if tokenCount >= tokensEnough || tokenCount + ids.count > tokensMax {
-                guard body(pass) else { return }
+            if tokenCount + ids.count > tokensMax {
+                body(pass)
                 pass.removeAll(keepingCapacity: true)
                 tokenCount = 0
             }
             pass.append(ids)
             tokenCount += ids.count
         }
-        if !pass.isEmpty { _ = body(pass) }
+        if !pass.isEmpty { body(pass) }
     }
 }

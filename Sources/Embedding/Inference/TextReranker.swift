@@ -9,8 +9,6 @@ import Glibc
 public final class TextReranker: Sendable {
     /// A query is truncated to this many tokens, including special tokens, to leave space for the text.
     static let questionTokensMax = 64
-    /// A larger pass is no faster per text, and more work is wasted if the caller's deadline expires during it.
-    private static let passTokensEnough = 48
 
     /// The repository of a known model. For other weights it is `custom@` followed by the start of their SHA-256.
     public let name: String
@@ -73,22 +71,15 @@ public final class TextReranker: Sendable {
         return false
     }
 
-    /// Scores the texts in order, batching short ones into one pass. A score does not depend on the other texts. Query
-    /// and text together are truncated to 256 tokens.
-    /// - Parameter take: Receives the logits of one pass, from about -11 (irrelevant) to 11 (certainly relevant), and
-    ///   returns whether to continue.
-    public func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
+    /// Scores a text, from about -11 (irrelevant) to 11 (certainly relevant). Query and text together are truncated to
+    /// 256 tokens.
+    public func logit(of text: String, for question: String) -> Float {
         let queryIDs = TextReranker.cut(tokenizer.ids(of: question), to: TextReranker.questionTokensMax)
         // RoBERTa has two separators between the query and the text, where BERT has one.
         let first = isMultilingual ? queryIDs + queryIDs.suffix(1) : queryIDs
-        let pairs = texts.lazy.map { [tokenizer] text in
-            TextReranker.cut(first + tokenizer.ids(of: text).dropFirst(), to: WordPiece.tokensMax)
-        }
-        scratches.with { scratch in
-            EncoderScratch.forEachPass(of: pairs, tokensEnough: TextReranker.passTokensEnough) { pass in
-                let states = model.firstStates(pass[...], secondSegmentStart: first.count, scratch: scratch)
-                return take(logits(of: states, count: pass.count, scratch: scratch))
-            }
+        let pair = TextReranker.cut(first + tokenizer.ids(of: text).dropFirst(), to: WordPiece.tokensMax)
+        return scratches.with { scratch in
+            logit(of: model.firstState(of: pair, secondSegmentStart: first.count, scratch: scratch), scratch: scratch)
         }
     }
 
@@ -97,13 +88,9 @@ public final class TextReranker: Sendable {
         ids.count <= count ? ids : Array(ids.prefix(count - 1) + ids.suffix(1))
     }
 
-    private func logits(of states: UnsafePointer<Float>, count: Int, scratch: EncoderScratch) -> [Float] {
+    private func logit(of state: UnsafePointer<Float>, scratch: EncoderScratch) -> Float {
         let width = model.width
-        model.kernels.linear(states, count, width, head.weights, head.bias, width, MNEME_ACTIVATION_NONE, scratch.wide)
-        return (0..<count).map { row in
-            var logit = head.outputBias
-            for index in 0..<width { logit += tanhf(scratch.wide[row * width + index]) * head.output[index] }
-            return logit
-        }
+        model.kernels.linear(state, 1, width, head.weights, head.bias, width, MNEME_ACTIVATION_NONE, scratch.wide)
+        return (0..<width).reduce(head.outputBias) { $0 + tanhf(scratch.wide[$1]) * head.output[$1] }
     }
 }

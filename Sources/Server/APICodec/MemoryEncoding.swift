@@ -53,6 +53,10 @@ extension JSONWriter {
         string(memory.namespace)
         key("priority")
         integer(memory.priority)
+        if let relevance = hit?.parts.relevance {
+            key("relevance")
+            double(relevance)
+        }
         if let score = hit?.score {
             key("score")
             double(score)

@@ -75,6 +75,15 @@ public struct QueryParameters: Sendable {
         return Int(number)
     }
 
+    /// Parses a finite number.
+    public func number(_ key: String) throws(APIFailure) -> Double? {
+        guard let value = try text(key) else { return nil }
+        guard let number = Double(value), number.isFinite else {
+            throw .badRequest("\(key) must be a number, such as 0.5")
+        }
+        return number
+    }
+
     /// Parses a Boolean, accepting only `true` and `false`.
     public func bool(_ key: String) throws(APIFailure) -> Bool? {
         switch try text(key) {

@@ -8,9 +8,7 @@ public protocol TextReranking: Sendable {
     var name: String { get }
     /// Whether the model supports languages other than English.
     var isMultilingual: Bool { get }
-    /// Scores the texts in small batches.
-    /// - Parameter take: Receives the logits of each batch, in order, and returns whether to continue.
-    func score(_ texts: [String], for question: String, take: ([Float]) -> Bool)
+    func logit(of text: String, for question: String) -> Float
 }
 
 extension TextReranking {
@@ -29,15 +27,22 @@ public final class RerankingService: Sendable {
         /// Whether to skip reranking by default when the embedding model is multilingual and the reranker is
         /// English-only. The reranker would undo that model's matches in other languages.
         public var yieldsToMultilingual = false
-        /// The number of top candidates to score.
-        public var candidatesMax = 30
+        /// The number of top candidates to score. If nil, it depends on `isThorough`.
+        public var candidates: Int?
         /// The time that a recall may spend on reranking, including time in the queue.
         public var budgetMilliseconds = 150
         /// The number of recalls that are reranked concurrently.
         public var threads = 1
+        /// The number of further threads that share the candidates of a recall while no other recall is reranked.
+        public var helperThreads = 0
         /// The maximum number of queued and running recalls. Further recalls skip reranking.
         public var waitingMax = 64
         public init() {}
+
+        /// Whether the budget allows reading more candidates, and each as it was written. That takes about three times
+        /// as long as reading a `CondensedText`.
+        var isThorough: Bool { budgetMilliseconds >= 500 }
+        var candidatesMax: Int { candidates ?? (isThorough ? 30 : 20) }
     }
 
     let options: Options
@@ -45,6 +50,7 @@ public final class RerankingService: Sendable {
     /// The reranker for text that may not be English, or nil if no reranker is multilingual.
     private let multilingual: (any TextReranking)?
     private let pool: NIOThreadPool
+    private let helpers: NIOThreadPool
     private let waitingCount = Mutex(0)
 
     /// - Parameter multilingual: A second reranker, for queries and memories that may not be in English.
@@ -53,7 +59,9 @@ public final class RerankingService: Sendable {
         self.multilingual = multilingual ?? (reranker.isMultilingual ? reranker : nil)
         self.options = options
         pool = NIOThreadPool(numberOfThreads: options.threads)
+        helpers = NIOThreadPool(numberOfThreads: options.helperThreads)
         pool.start()
+        helpers.start()
     }
 
     public var name: String { primary.name }
@@ -61,50 +69,85 @@ public final class RerankingService: Sendable {
     /// The name of the multilingual reranker, or nil if there is none.
     var multilingualName: String? { multilingual?.name }
 
-    /// Shuts down the reranking thread pool.
-    public func stop() async throws { try await pool.shutdownGracefully() }
-
-    /// Scores `texts` in order until the budget runs out.
-    /// - Parameter inOtherLanguage: Whether the query or the texts may not be in English.
-    /// - Returns: The logits of the leading texts that were scored within `budget`.
-    func logits(
-        of texts: [String], for question: String, inOtherLanguage: Bool = false, within budget: Duration
-    ) async -> [Float] {
-        let reranker = inOtherLanguage ? multilingual ?? primary : primary
-        let mayWait = waitingCount.withLock { count in
-            guard count < options.waitingMax else { return false }
-            count += 1
-            return true
-        }
-        guard mayWait else { return [] }
-        let deadline = ContinuousClock.now + budget
-        let (passes, sink) = AsyncStream<[Float]>.makeStream()
-        pool.submit { state in
-            if case .active = state { Self.read(texts, for: question, by: reranker, into: sink) }
-            self.waitingCount.withLock { $0 -= 1 }
-            sink.finish()
-        }
-        let timer = Task {
-            try await Task.sleep(until: deadline)
-            sink.finish()
-        }
-        defer { timer.cancel() }
-        var logits: [Float] = []
-        for await pass in passes { logits += pass }
-        return logits
+    /// Shuts down the reranking threads.
+    public func stop() async throws {
+        try await pool.shutdownGracefully()
+        try await helpers.shutdownGracefully()
     }
 
-    private static func read(
-        _ texts: [String], for question: String, by reranker: any TextReranking,
-        into sink: AsyncStream<[Float]>.Continuation
-    ) {
-        func deliver(_ logits: [Float]) -> Bool {
-            if case .terminated = sink.yield(logits) { false } else { true }
+    /// Scores `count` texts in order until the budget runs out.
+    /// - Parameters:
+    ///   - inOtherLanguage: Whether the query or the texts may not be in English.
+    ///   - text: Returns the text at an index. It is called on the reranking threads.
+    /// - Returns: The logits of the leading texts that were scored within `budget`.
+    func logits(
+        count: Int, for question: String, inOtherLanguage: Bool, within budget: Duration,
+        text: @escaping @Sendable (Int) -> String
+    ) async -> [Float] {
+        guard count > 0 else { return [] }
+        let reranker = inOtherLanguage ? multilingual ?? primary : primary
+        let earlier = waitingCount.withLock { waiting in
+            defer { if waiting < options.waitingMax { waiting += 1 } }
+            return waiting
         }
-        // The deadline may have passed while the job was queued.
-        guard deliver([]) else { return }
+        guard earlier < options.waitingMax else { return [] }
+        let job = RerankingJob(count: count) { reranker.logit(of: text($0), for: question) }
+        pool.submit { state in
+            if case .active = state { job.work(while: { true }) } else { job.end() }
+            self.waitingCount.withLock { $0 -= 1 }
+        }
+        for _ in 0..<(earlier == 0 ? options.helperThreads : 0) {
+            helpers.submit { state in
+                if case .active = state { job.work(while: { self.waitingCount.withLock { $0 <= 1 } }) }
+            }
+        }
+        return await job.logits(within: budget)
+    }
+}
+
+/// The candidates of one recall, which one or more threads score in order.
+private final class RerankingJob: Sendable {
+    private let count: Int
+    private let score: @Sendable (Int) -> Float
+    /// The index of the first candidate that no thread has taken.
+    private let next = Atomic(0)
+    private let scored = AsyncStream<(index: Int, logit: Float)>.makeStream()
+
+    init(count: Int, score: @escaping @Sendable (Int) -> Float) {
+        self.count = count
+        self.score = score
+    }
+
+    func work(while mayContinue: () -> Bool) {
         // On Linux this affects only the calling thread. It fails only if the thread's priority is already lower.
         _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
-        reranker.score(texts, for: question, take: deliver)
+        while mayContinue() {
+            let index = next.add(1, ordering: .relaxed).oldValue
+            guard index < count else { return }
+            scored.continuation.yield((index, score(index)))
+        }
+    }
+
+    /// Leaves the remaining candidates unscored.
+    func end() {
+        next.store(count, ordering: .relaxed)
+        scored.continuation.finish()
+    }
+
+    /// Returns the logits before the first one that is missing. Later ones would let worse candidates overtake a better
+    /// one only because its thread was slow.
+    func logits(within budget: Duration) async -> [Float] {
+        let deadline = ContinuousClock.now + budget
+        let timer = Task {
+            try await Task.sleep(until: deadline)
+            end()
+        }
+        defer {
+            timer.cancel()
+            end()
+        }
+        var logits = [Float?](repeating: nil, count: count)
+        for await (index, logit) in scored.stream.prefix(count) { logits[index] = logit }
+        return logits.prefix { $0 != nil }.compactMap { $0 }
     }
 }

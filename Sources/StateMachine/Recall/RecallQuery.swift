@@ -23,6 +23,9 @@ public struct RecallQuery: Hashable, Sendable {
         case project
     }
 
+    /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
+    public static let usualMinScore = 0.33
+
     /// The query as free text. A memory does not need to contain all of its words.
     public var context: String
     public var namespace: String?
@@ -46,9 +49,9 @@ public struct RecallQuery: Hashable, Sendable {
     public var wantsSequence = false
     /// Whether to return successors in `RecallResult.successors` instead of placing them among the hits.
     public var isForReranking = false
-    /// Whether to omit the hits that are only the best among unrelated memories, and all but the best superseded
-    /// version of each memory.
-    public var requiresRelevance = false
+    /// The lowest `RecallHit.Parts.relevance` of a hit. If it is set, only the best superseded version of each memory is
+    /// returned.
+    public var minScore: Double?
     /// The token budget of the result. A token is counted as four bytes of title and content.
     public var budgetTokens: Int?
     /// Whether the hits are sent as a table without their contents, which then do not count toward the budget.
@@ -92,12 +95,17 @@ public struct RecallHit: Hashable, Sendable {
         public var neighbours: Double = 0
         /// The bonus for matching the time that the query asks about, or nil if the query mentions no time.
         public var time: Double?
+        /// Whether the query asks about a period, and the memory fits it fully.
+        var isFromPeriod = false
         /// The contribution of priority, access count, confidence, tier and age. Only `compat` uses it.
         public var standing: Double = 0
         /// The multiplier for the distance between the memory's namespace and the queried namespace.
         public var nearness: Double = 1
         /// A further multiplier for a hit whose successor has taken its place.
         public var superseded: Double?
+        /// How closely the hit is related to the query, from 0 to 1. It is no part of the score, and is set only for
+        /// `minScore`.
+        public var relevance: Double?
         public init() {}
     }
     public var memory: Memory

@@ -1,57 +1,89 @@
-/// Decides whether a hit is related to the query at all.
+/// Rates how closely a hit is related to the query, from 0 to 1. `min_score` is a lower bound on this value.
 ///
-/// Scores cannot tell, because the best lexical match gets the full score however weak it is.
+/// A hit's score cannot tell, because it is relative to the other matches and grows when a reranker reads the hit.
+/// Relevance uses neither word frequencies nor the reranker, so it does not change with the store's size or the load.
 struct Relevance {
-    /// With the default model, unrelated sentences rarely have a cosine similarity above 0.2.
-    private static let cosineMin = 0.25
+    /// What a text with all words of the query earns by them alone, if it was also compared by meaning.
+    private static let allWords = 0.4
+    /// The same without a vector. `RecallQuery.usualMinScore` then requires more than a third of the words.
+    private static let allWordsAlone = 0.9
+    /// What a memory earns for being from the period that the query asks about.
+    private static let period = 0.15
+    /// A text's words are counted in this many characters. With more, it is longer than nearly any query.
+    private static let countedLength = 1_000
 
-    private let segmenter: TextSegmenter?
-    /// For each term of the query, the words of each of its forms.
-    private var terms: [[Set<String>]] = []
-    /// The number of words in the query. A word in Chinese characters yields about two terms.
+    private let segmenter: TextSegmenter
+    private let terms: QueryTermMatcher
+    /// The number of words in the query, or 0 if it has only stop words. A word in Chinese characters yields about two
+    /// terms.
     private var wordCount = 0
 
-    init(of query: String, _ segmenter: TextSegmenter?) {
+    init(of query: String, _ segmenter: TextSegmenter) {
         self.segmenter = segmenter
+        terms = QueryTermMatcher(query, segmenter)
         let found = RecallTerms(query, segmenter).terms
         if found.allSatisfy({ RecallTerms.stopWords.contains($0.word) }) { return }
-        terms = found.map { $0.forms.map(words).filter { !$0.isEmpty } }
         let ngrams = found.count { $0.word.unicodeScalars.contains(where: \.properties.isIdeographic) }
         wordCount = max(1, found.count - (ngrams + 1) / 2)
     }
 
-    /// Accepts a hit that is close in meaning or has most of the terms. Without a vector, it is enough to share more
-    /// than a third of the words of the shorter text.
-    func accepts(_ hit: RecallHit) -> Bool {
-        if let cosine = hit.parts.cosine, cosine >= Self.cosineMin { return true }
-        guard hit.parts.textRank != nil else { return false }
-        let own = words(of: hit.memory.title + " " + hit.memory.content)
-        let shared = terms.count { forms in forms.contains { $0.isSubset(of: own) } }
-        if hit.parts.cosine != nil { return 2 * shared > wordCount }
-        return 3 * shared > min(wordCount, own.count { !RecallTerms.stopWords.contains($0) })
+    /// Returns the hits with `parts.relevance` set. A reply is as relevant as its question, whose words it rarely
+    /// repeats.
+    func rated(_ hits: [RecallHit]) -> [RecallHit] {
+        let own = hits.map(value)
+        let indexByID = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
+        return zip(hits, own).map { hit, value in
+            var (hit, value) = (hit, value)
+            if let turn = hit.follows.flatMap({ indexByID[$0] }),
+                ConversationTurns.isLikelyReply(hit.memory, to: hits[turn].memory)
+            {
+                value = max(value, own[turn])
+            }
+            hit.parts.relevance = (value * 1_000).rounded() / 1_000
+            return hit
+        }
     }
 
-    private func words(of text: String) -> Set<String> {
-        guard let segmenter else {
-            return Set(text.lowercased().split { !$0.isLetter && !$0.isNumber }.map(String.init))
-        }
-        return Set(segmenter.words(of: text).map { String(decoding: $0, as: UTF8.self) })
+    /// Combines meaning, words and time like independent probabilities.
+    private func value(of hit: RecallHit) -> Double {
+        let meaning = min(1, max(0, hit.parts.cosine ?? 0))
+        let time = hit.parts.isFromPeriod ? Self.period : 0
+        return 1 - (1 - meaning) * (1 - wordsValue(of: hit)) * (1 - time)
+    }
+
+    private func wordsValue(of hit: RecallHit) -> Double {
+        guard hit.parts.textRank != nil, wordCount > 0 else { return 0 }
+        let text = ([hit.memory.title, hit.memory.content] + hit.memory.tags).joined(separator: " ")
+        let shared = terms.count(in: text)
+        func share(of count: Int) -> Double { min(1, Double(shared) / Double(max(1, count))) }
+        guard hit.parts.cosine == nil else { return Self.allWords * share(of: wordCount) * share(of: wordCount) }
+        // The share is that of the shorter text, so that a long prompt can find a short memory.
+        let own = Set(segmenter.words(of: String(text.prefix(Self.countedLength))))
+            .count { !RecallTerms.stopWords.contains(String(decoding: $0, as: UTF8.self)) }
+        return Self.allWordsAlone * share(of: min(wordCount, own))
     }
 }
 
 extension StoreReader {
+    /// Hits are ordered by score and not by relevance, so even a small limit must look at several.
+    private static let relevantCandidatesMin = 20
     private static let relevantCandidatesMax = 500
 
-    /// Returns the relevant hits, with at most one superseded version of each memory. The search is repeated with a
-    /// higher limit if versions were dropped, so that a memory with many corrections does not displace the others.
-    func relevantHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
-        let relevance = Relevance(of: query.context, segmenter)
+    /// Returns the hits whose relevance is at least `minScore`, with at most one superseded version of each memory. The
+    /// search is repeated with a higher limit if versions were dropped, so that a memory with many corrections does not
+    /// displace the others.
+    func relevantHits(
+        _ query: RecallQuery, atLeast minScore: Double, _ view: RecallView, now: String
+    ) throws(StoreError) -> [RecallHit] {
+        let relevance = Relevance(of: query.context, database.segmenter)
         let visibility = VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var wide = query
+        wide.limit = max(query.limit, Self.relevantCandidatesMin)
+        wide.wantsSequence = true
         while true {
             let found = try defaultHits(wide, view, now: now)
-            let relevant = found.filter(relevance.accepts)
+            let relevant = relevance.rated(found).filter { ($0.parts.relevance ?? 0) >= minScore }
             var kept: [RecallHit] = []
             var successors = Set<String>()
             for hit in relevant {

@@ -10,7 +10,7 @@ extension StoreReader {
     func addPassages(to hits: inout [RecallHit], _ query: RecallQuery, _ view: RecallView) throws(StoreError) {
         let long = hits.indices.filter { hits[$0].memory.content.utf8.count > Passages.shortBytesMax }
         guard !long.isEmpty else { return }
-        let terms = PassageTerms(query.ranking == .vector ? "" : query.context, database.segmenter)
+        let terms = QueryTermMatcher(query.ranking == .vector ? "" : query.context, database.segmenter)
         let rowByID = try database.statement("SELECT row FROM memories WHERE \(ApplyStatements.exactID)")
         var bytesLeft = Self.passageBytesMax
         for hitIndex in long {
@@ -34,8 +34,8 @@ extension StoreReader {
     }
 }
 
-/// The terms of a query, prepared for matching against passages.
-private struct PassageTerms {
+/// The terms of a query, prepared for matching against passages and whole texts.
+struct QueryTermMatcher {
     private let segmenter: TextSegmenter
     /// An id for each distinct token in any form of any term.
     private var numbers: [[UInt8]: Int] = [:]
@@ -81,6 +81,12 @@ private struct PassageTerms {
             for passage in holding { matches[passage] += weight }
         }
         return matches.map { $0 / total }
+    }
+
+    /// Returns the number of terms that the text contains in any form.
+    func count(in text: String) -> Int {
+        let found = words(in: text)
+        return terms.count { forms in forms.contains { found.isSuperset(of: $0) } }
     }
 
     private func words(in passage: String) -> Set<Int> {

@@ -65,9 +65,13 @@ extension StoreReader {
             view = try exactView(view, for: query, now: now)
         }
         var hits =
-            query.ranking == .compat
-            ? try compatHits(query, view, now: now)
-            : try query.requiresRelevance ? relevantHits(query, view, now: now) : defaultHits(query, view, now: now)
+            if query.ranking == .compat {
+                try compatHits(query, view, now: now)
+            } else if let minScore = query.minScore {
+                try relevantHits(query, atLeast: minScore, view, now: now)
+            } else {
+                try defaultHits(query, view, now: now)
+            }
         if query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace) {
             hits = StoreReader.boosted(hits, from: namespace)
         }

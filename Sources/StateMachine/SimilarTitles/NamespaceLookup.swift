@@ -1,7 +1,7 @@
 /// The titles of one namespace in an inverted index, and the beginnings of its newest texts.
 ///
-/// A query takes the newest `matchesMax` rows that contain a word of its title, and ranks them by the number of words
-/// that their titles share with it, newest first on a tie. Its cost does not grow with the namespace.
+/// For each word of its title, a query takes the newest `matchesMax` rows that contain it. It ranks them by the number
+/// of words that their titles share with it, newest first on a tie. Its cost does not grow with the namespace.
 final class NamespaceLookup: TitleLookup {
     /// The most rows that are loaded from the database, which takes about a second.
     static let loadedRowsMax = 250_000
@@ -9,6 +9,8 @@ final class NamespaceLookup: TitleLookup {
     static let textsMax = 64
     private static let contentCharactersMax = 2_048
     private static let matchesMax = 64
+    /// The most matches of all words together that are ranked.
+    private static let rankedMax = 256
     /// The postings that one query may visit, and how many of them it costs to search a title for a phrase.
     private static let stepsMax = 40_000
     private static let phraseSearchSteps = 32
@@ -91,7 +93,7 @@ final class NamespaceLookup: TitleLookup {
         }
         let wanted = TitleWords(query.title)
         return found.map { (slot: Int($0), number: rows[Int($0)].number) }
-            .sorted { $0.number > $1.number }.prefix(Self.matchesMax)
+            .sorted { $0.number > $1.number }.prefix(Self.rankedMax)
             .map { (slot: $0.slot, number: $0.number, shared: wanted.sharedCount(with: rows[$0.slot].title)) }
             .sorted { ($0.shared, $0.number) > ($1.shared, $1.number) }
             .prefix(query.limit).map { rows[$0.slot].id }

@@ -124,5 +124,5 @@ import Testing
 
 private struct SilentReranker: TextReranking {
     let name = "silent"
-    func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {}
+    func logit(of text: String, for question: String) -> Float { 0 }
 }

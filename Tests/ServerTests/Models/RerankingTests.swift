@@ -16,25 +16,23 @@ private final class NumberReranker: TextReranking {
     let name = "numbers"
     let isMultilingual: Bool
     let seen = Mutex<[String]>([])
-    /// The number of texts after which `score` blocks until the test signals `gate`.
-    let holdsAfter: Int?
+    /// The start of the text at which `logit` blocks until the test signals `gate`.
+    let holdsAt: String?
     let gate = DispatchSemaphore(value: 0)
     let (held, onHold) = AsyncStream<Void>.makeStream()
 
-    init(holdsAfter: Int? = nil, isMultilingual: Bool = false) {
-        self.holdsAfter = holdsAfter
+    init(holdsAt: String? = nil, isMultilingual: Bool = false) {
+        self.holdsAt = holdsAt
         self.isMultilingual = isMultilingual
     }
 
-    func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
-        for (index, text) in texts.enumerated() {
-            if index == holdsAfter {
-                onHold.yield()
-                _ = gate.wait(timeout: .now() + 60)
-            }
-            seen.withLock { $0.append(text) }
-            guard take([Float(text.filter(\.isNumber)) ?? .nan]) else { return }
+    func logit(of text: String, for question: String) -> Float {
+        if let holdsAt, text.hasPrefix(holdsAt) {
+            onHold.yield()
+            _ = gate.wait(timeout: .now() + 60)
         }
+        seen.withLock { $0.append(text) }
+        return Float(text.filter { $0.isNumber || $0 == "-" }) ?? .nan
     }
 }
 
@@ -116,11 +114,62 @@ private final class NumberReranker: TextReranking {
 
     @Test func `the reranker reads only the top candidates that the key may see`() async throws {
         let reranker = NumberReranker()
-        try await Self.run(reranker, { $0.candidatesMax = 2 }) { node in
+        try await Self.run(reranker, { $0.candidates = 2 }) { node in
             let response = await node.expect(200, "GET recall?context=sea&explain=true", by: "a")
             #expect(Self.numbers(response).suffix(4) == [3, 4, 5, 6] && response["count"] == 6)
             #expect(reranker.seen.withLock { $0 } == ["sea 1 c", "sea 2 x c"])
             #expect(response["memories"]?.arrayValue?.last?["explain"]?["logit"] == JSONValue.null)
+        }
+    }
+
+    @Test func `an unread candidate overtakes one that the reranker rejects, but not one that it prefers`() async throws
+    {
+        try await Self.run(NumberReranker(), { $0.candidates = 3 }) { node in
+            for title in ["bay -9", "bay 5 x", "bay 4 x x", "bay 7 x x x"] {
+                await node.store(201, title, in: "ops", by: "root")
+            }
+            #expect(Self.numbers(await node.expect(200, "GET recall?context=bay", by: "a")) == [5, 4, 7, 9])
+        }
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `a helper thread reads the other candidates while one is being read`() async throws {
+        let reranker = NumberReranker(holdsAt: "sea 1")
+        try await Self.run(reranker, { $0.helperThreads = 1 }) { node in
+            let opener = Task {
+                while reranker.seen.withLock({ $0.count }) < 5 { try await Task.sleep(for: .milliseconds(1)) }
+                reranker.gate.signal()
+            }
+            defer { opener.cancel() }
+            let response = await node.expect(200, Self.recall + "&explain=true", by: "a")
+            let logits = response["memories"]?.arrayValue?.compactMap { $0["explain"]?["logit"]?.doubleValue }
+            #expect(logits == Self.numbers(response).map(Double.init) && logits?.count == 6)
+            #expect(reranker.seen.withLock { $0.last } == "sea 1 c")
+        }
+    }
+
+    @Test(.timeLimit(.minutes(1)), arguments: [(499, "bay 1 c"), (500, "the bay 1 c")])
+    func `a short budget reads condensed texts, and a long one whole texts`(budget: Int, text: String) async throws {
+        let reranker = NumberReranker()
+        try await Self.run(reranker, { $0.budgetMilliseconds = budget }) { node in
+            await node.store(201, "the bay 1", in: "ops", by: "root")
+            while reranker.seen.withLock({ $0.isEmpty }), !Task.isCancelled {
+                await node.expect(200, "GET recall?context=bay", by: "a")
+            }
+            #expect(reranker.seen.withLock { $0.first } == text)
+        }
+    }
+
+    @Test func `min_score gives the same hits and relevance with and without the reranker`() async throws {
+        let reranker = NumberReranker()
+        try await Self.run(reranker) { node in
+            await node.store(201, "sea wall gate 0", in: "ops", by: "root")
+            for reranks in [true, false] {
+                let line = "GET recall?context=sea+wall+gate&min_score=0.33&rerank=\(reranks)"
+                let rows = await node.expect(200, line, by: "a")["memories"]?.arrayValue
+                #expect(rows?.map { $0["relevance"]?.doubleValue } == [0.9])
+            }
+            #expect(reranker.seen.withLock { $0.count } == 1)
         }
     }
 
@@ -230,7 +279,7 @@ private final class NumberReranker: TextReranking {
     }
 
     @Test func `recall returns at the time budget if the reranker hangs, and scoring stops`() async throws {
-        let reranker = NumberReranker(holdsAfter: 0)
+        let reranker = NumberReranker(holdsAt: "sea 1")
         try await Self.run(reranker, { $0.budgetMilliseconds = 20 }) { node in
             let plain = await node.expect(200, Self.recall + "&limit=3&rerank=false", by: "a")
             for _ in 0..<2 { #expect(await node.expect(200, Self.recall + "&limit=3", by: "a") == plain) }
@@ -240,7 +289,7 @@ private final class NumberReranker: TextReranking {
 
     @Test(.timeLimit(.minutes(1)))
     func `reranking does not block other recalls, and a key revoked meanwhile gets 401`() async throws {
-        let reranker = NumberReranker(holdsAfter: 2)
+        let reranker = NumberReranker(holdsAt: "sea 3")
         try await Self.run(reranker, { $0.waitingMax = 1 }) { node in
             var request = APIRequest(
                 method: "GET", path: "/api/v1/recall", rawQuery: "context=sea", headers: APIHeaders(node.headers))

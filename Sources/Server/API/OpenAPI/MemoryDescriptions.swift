@@ -111,6 +111,8 @@ enum MemoryDescriptions {
         "ranking?": Shape.choice(RecallQuery.Ranking.allCases.map(\.rawValue)).named("Ranking"),
         "explain?": .flag.described("Include the components of each memory's score."),
         "touch?": .flag.described("If false, the recall does not count as an access."),
+        "min_score?": .number.range(0...1)
+            .described("Omit memories with a lower `relevance`. \(RecallQuery.usualMinScore) suits the default model."),
         "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
         "snippet?": .flag.described("Include the best-matching passage of each memory."),
         "utc_offset_minutes?": .integer.range(MemoryOperations.utcOffsetsMinutes)

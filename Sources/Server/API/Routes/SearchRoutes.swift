@@ -43,6 +43,7 @@ enum SearchRoutes {
         recallQuery.asAgent = try query.text("as_agent")
         recallQuery.budgetTokens = try query.unsigned("budget_tokens")
         recallQuery.ranking = try query.text("ranking").map(ranking) ?? recallQuery.ranking
+        recallQuery.minScore = try query.number("min_score")
         recallQuery.tier = try query.tier("tier")
         recallQuery.filter = try query.filter()
         recallQuery.wantsPassages = try query.bool("snippet") ?? false
@@ -68,6 +69,7 @@ enum SearchRoutes {
         recallQuery.asAgent = try fields.optionalText("as_agent")
         recallQuery.budgetTokens = try fields.optionalUnsigned("budget_tokens")
         recallQuery.ranking = try fields.optionalText("ranking").map(ranking) ?? recallQuery.ranking
+        recallQuery.minScore = try fields.optionalDouble("min_score")
         recallQuery.tier = try fields.optionalTier("tier")
         recallQuery.filter = try fields.filter()
         recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false

@@ -54,14 +54,15 @@ enum ProjectTools {
         [
             .text("query", "A question or topic in plain words.").required, limitArgument(10), budgetArgument,
             namespaceArgument, .filter,
-            .optionalFlag("rerank", "Whether to use the reranker.").unlisted,
+            .optionalFlag("rerank", "Whether to use the reranker.").unlisted, .minScore.unlisted,
         ]
     ) { call in
         let (project, limit, text) = try (namespace(of: call), count(of: call, or: 10), call.requiredName("query"))
         if text.isEmpty { throw CallFailure("query is empty; give a question, or call list") }
         // Each hit can be followed by the memory that it supersedes, which is not shown.
         var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
-        (query.reach, query.requiresRelevance, query.wantsPassages) = (.project, true, true)
+        (query.reach, query.wantsPassages) = (.project, true)
+        query.minScore = call.number(Property.minScore.name) ?? RecallQuery.usualMinScore
         query.utcOffsetMinutes = call.utcOffsetMinutes
         query.filter = try call.filter()
         if call.featureTier == .keyword { query.ranking = .keyword }

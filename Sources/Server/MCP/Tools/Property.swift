@@ -67,6 +67,7 @@ struct Property: Sendable {
     static let signature = object("signature").unlisted
     static let tagFilter = text("tags", "One tag.").advanced.changed { $0.acceptsList = true }
     static let filter = object("filter", #"On metadata, such as {"user":"ann","year":{"$gte":2025}}."#)
+    static let minScore = number("min_score", "Omit unrelated hits; use \(RecallQuery.usualMinScore).").within(0.0, 1.0)
     static let since = text("since", "Created at or after; RFC 3339.").advanced
     static let until = text("until", "Created at or before.").advanced
     static let subtree = flag("subtree", "Include the namespaces below.").advanced

@@ -20,6 +20,7 @@ enum SearchTools {
             .texts("context_tokens", "Recent conversation words, to bias the ranking.").advanced, .format,
             .flag("explain", "Return JSON with each score's components.").advanced,
             .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").advanced,
+            .minScore.advanced,
             .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree, .filter.advanced,
         ]
     ) { call in
@@ -31,6 +32,7 @@ enum SearchTools {
         if call.featureTier == .keyword { query.ranking = .keyword }
         query.tier = call.tier
         query.filter = try call.filter()
+        query.minScore = call.number(Property.minScore.name)
         query.wantsPassages = call.flag("snippet")
         query.isForTable = call.table != nil
         query.utcOffsetMinutes = call.utcOffsetMinutes
@@ -45,6 +47,7 @@ enum SearchTools {
         let hits = found.hits.filter { hit in !standards.contains { $0.id == hit.memory.id } }
         let rows = hits.map {
             scored($0.memory, $0.score).adding("explain", call.flag("explain") ? found.explanation(of: $0) : nil)
+                .adding("relevance", $0.parts.relevance.map(JSONValue.double))
                 .adding("snippet", call.flag("snippet") ? .string($0.snippet) : nil)
                 .adding("content_truncated", $0.isContentTruncated ? true : nil)
                 .adding("superseded_by", $0.supersededBy.map(JSONValue.string))

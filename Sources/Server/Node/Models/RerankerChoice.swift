@@ -28,8 +28,10 @@ public struct RerankerChoice: Hashable, Sendable {
     public var options = RerankingService.Options()
 
     public init() {
-        // Half of the cores at most, so that the others stay free for requests.
-        options.threads = min(4, max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
+        let cores = ProcessInfo.processInfo.activeProcessorCount
+        // Under load, half of the cores stay free for requests.
+        options.threads = min(4, max(1, cores / 2))
+        options.helperThreads = min(4, cores) - 1
     }
 
     /// - Parameter hasEmbedder: Whether the node has an embedding model, or the files of one that its cluster may

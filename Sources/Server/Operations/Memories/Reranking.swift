@@ -68,15 +68,17 @@ public struct RecallResponse: Sendable {
         }
     }
 
-    /// Returns the score boost of each hit. A boost is never negative, so scored candidates are not penalized when the
-    /// reranker runs out of time before the rest. The model sees neither the memories stored next to a hit nor its
-    /// date, so those parts of the score are added a second time to keep their weight.
+    /// Returns the score boost of each hit. The model sees neither the memories stored next to a hit nor its date, so
+    /// those parts of the score are added a second time to keep their weight.
     private static func boosts(of hits: [RecallHit], logits: [Double?], byNamed: [Bool]) -> [Double] {
+        let known = logits.compactMap { $0 }.sorted()
+        guard !known.isEmpty else { return hits.map { _ in 0 } }
+        // An unread hit counts as a below-average one. With no boost, it would stay behind every hit that was read,
+        // even behind those that the model rejects.
+        let assumed = known[known.count / 3]
         let own = zip(hits, logits).map { hit, logit -> Double in
-            guard let logit else { return 0 }
-            return boostPerLogit * max(0, logit - logitMin) + hit.parts.neighbours + (hit.parts.time ?? 0)
+            boostPerLogit * max(0, (logit ?? assumed) - logitMin) + hit.parts.neighbours + (hit.parts.time ?? 0)
         }
-        guard logits.contains(where: { $0 != nil }) else { return own }
         let sums = zip(hits, own).map { $0.parts.sum + $1 }
         let indexByID = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
         return hits.indices.map { index in
@@ -143,17 +145,18 @@ extension MemoryOperations {
         let priorScores = zip(hits, byNamed).map { $0.parts.sum + ($1 ? RecallResponse.speakerBoost : 0) }
         let best = hits.indices.sorted { (priorScores[$0], $1) > (priorScores[$1], $0) }
             .prefix(reranker.options.candidatesMax)
-        let texts = best.map { hits[$0] }.map { hit in
-            hit.passage.map { Passages.titled($0, title: hit.memory.title) }
-                ?? EmbeddedText.of(title: hit.memory.title, content: hit.memory.content)
-        }
         // Reserve half of the caller's remaining time for building the response.
         let budget = Duration.milliseconds(caller.milliseconds(atMost: 2 * reranker.options.budgetMilliseconds)) / 2
         let inOtherLanguage = hasMultilingualModel || !Self.mayBeEnglish(query.context)
-        let logits =
-            texts.isEmpty
-            ? []
-            : await reranker.logits(of: texts, for: query.context, inOtherLanguage: inOtherLanguage, within: budget)
+        let condensed = reranker.options.isThorough || inOtherLanguage ? nil : CondensedText(for: query.context)
+        let logits = await reranker.logits(
+            count: best.count, for: query.context, inOtherLanguage: inOtherLanguage, within: budget
+        ) { position in
+            let hit = hits[best[position]]
+            return condensed?.of(title: hit.memory.title, content: hit.snippet)
+                ?? hit.passage.map { Passages.titled($0, title: hit.memory.title) }
+                ?? EmbeddedText.of(title: hit.memory.title, content: hit.memory.content)
+        }
         // The key may have been revoked during reranking.
         try reauthenticate(caller)
         return RecallResponse(

@@ -105,7 +105,9 @@ extension StoreReader {
                     content = statement.text(1)
                 }
             }
-            let time = bonus(MemoryTimes(title: title, content: content, created: created), candidate.score)
+            let times = MemoryTimes(title: title, content: content, created: created)
+            let time = bonus(times, candidate.score)
+            weighed[offset].parts.isFromPeriod = bonus(times, 0) >= TimeWeights.flat
             weighed[offset].parts.time = time
             weighed[offset].score += time
         }

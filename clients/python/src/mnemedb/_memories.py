@@ -42,6 +42,8 @@ class Memory:
     """Set by `recall`."""
     superseded_by: str | None = None
     """Set by `recall` if the memory has been corrected: the id of the current one."""
+    relevance: float | None = None
+    """Set by `recall` with `min_score`: how closely the memory is related to the query, from 0 to 1."""
 
 
 @dataclass(frozen=True)
@@ -91,6 +93,7 @@ def _memory(fields: Mapping[str, Any], version: int | None = None) -> Memory:
         expires_at=optional_time(fields.get("expires_at")),
         version=version,
         score=fields.get("score"),
+        relevance=fields.get("relevance"),
         superseded_by=fields.get("superseded_by"),
     )
 
@@ -165,17 +168,23 @@ class Memories:
         limit: int = 10,
         budget_tokens: int | None = None,
         touch: bool = True,
+        min_score: float | None = None,
     ) -> Page[Memory]:
-        """Returns the memories that best match a query, best first. `filter` tests their metadata."""
+        """Returns the memories that best match a query, best first. `filter` tests their metadata.
+
+        `min_score` omits memories with a lower `relevance`. 0.33 suits the default model.
+        """
         if limit > _RECALL_LIMIT_MAX:
             raise ValueError(f"recall returns at most {_RECALL_LIMIT_MAX} memories; lower limit, or use list()")
         offset = datetime.now().astimezone().utcoffset()
         body = given(
             context=query, namespace=namespace, subtree=subtree or None, filter=filter, tags=text_list(tags),
             since=time_text(since), until=time_text(until), limit=limit, budget_tokens=budget_tokens, touch=touch,
-            utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None,
+            utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
+        if min_score is not None and any("relevance" not in memory for memory in reply.body["memories"]):
+            raise Error("the node is too old for min_score; upgrade it")
         return Page(_found(reply, filter), reply.position, hint=reply.body.get("hint"))
 
     async def correct(
