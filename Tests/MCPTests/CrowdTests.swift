@@ -63,9 +63,11 @@ import Testing
         #expect(isComplete, "\(listed.count) resources")
         let read = try await result("resources/read", ["uri": "memory://namespaces"])
         let text = try #require(read["contents"]?.arrayValue?.first?["text"]?.stringValue)
-        let cuts = [
-            "namespaces": try JSONValue.parse(Array(text.utf8)), "by_namespace": try await tool("memory_stats"),
-        ]
+        let stats = try await tool("memory_stats")
+        try #require(await post("/api/v1/forget", ["tier": "mid"]).status == 200)
+        let archived = try await tool("memory_archive_stats")
+        let namespaces = try JSONValue.parse(Array(text.utf8))
+        let cuts = [("namespaces", namespaces), ("by_namespace", stats), ("by_namespace", archived)]
         for (key, cut) in cuts {
             let (mark, total) = (cut["truncated"]?.text, cut["total_namespaces"]?.text)
             #expect(mark == "true" && total == "2200")

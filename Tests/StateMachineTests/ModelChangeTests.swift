@@ -50,7 +50,7 @@ import Testing
         for _ in 0..<9 {
             let step = try test.read { reader throws(StoreError) in try reader.dropStep(keeping: kept) }
             guard let step else { return }
-            try test.apply(.modelStep(step))
+            try test.apply(.model(.step(step)))
         }
         Issue.record("vectors are left")
     }
@@ -60,18 +60,18 @@ import Testing
     }
 
     @Test func `old vectors are searchable alongside new ones and are dropped only after the switch`() throws {
-        #expect(try test.apply(.useModel(UseModelCommand(model: "old"))) == .counted(1))
-        try test.apply(.modelStep(.finish(model: "old")))
-        try test.apply(.useModel(UseModelCommand(model: "new")))
+        #expect(try test.apply(.model(.use(UseModelCommand(model: "old")))) == .counted(1))
+        try test.apply(.model(.step(.finish(model: "old"))))
+        try test.apply(.model(.use(UseModelCommand(model: "new"))))
         try keep([Self.old, Self.new])
         try set("a", [0, 1, 0, 0], of: "new")
         try set("b", [1, 0, 0, 0], of: "new")
         #expect(try nearest([1, 0, 0, 0], by: "old") == ["a"] && nearest([1, 0, 0, 0], by: "new") == ["b"])
         for model in ["old", "new"] {
-            #expect(try test.apply(.modelStep(.drop(model: model, rows: [1, 2]))) == .counted(0))
+            #expect(try test.apply(.model(.step(.drop(model: model, rows: [1, 2])))) == .counted(0))
         }
-        #expect(try test.apply(.modelStep(.finish(model: "other"))) == .counted(0))
-        #expect(try test.apply(.modelStep(.finish(model: "new"))) == .counted(1))
+        #expect(try test.apply(.model(.step(.finish(model: "other")))) == .counted(0))
+        #expect(try test.apply(.model(.step(.finish(model: "new")))) == .counted(1))
         #expect(
             try set("a", [0, 0, 1, 0], of: "old") == .counted(0), "late vectors from a previous leader are ignored")
         try dropAll(but: ["new"])
@@ -84,12 +84,12 @@ import Testing
     }
 
     @Test func `selecting the current model cancels a model change`() throws {
-        try test.apply(.useModel(UseModelCommand(model: "old")))
-        try test.apply(.modelStep(.finish(model: "old")))
-        try test.apply(.useModel(UseModelCommand(model: "new")))
+        try test.apply(.model(.use(UseModelCommand(model: "old"))))
+        try test.apply(.model(.step(.finish(model: "old"))))
+        try test.apply(.model(.use(UseModelCommand(model: "new"))))
         try set("a", [0, 1, 0, 0], of: "new")
-        #expect(try test.apply(.useModel(UseModelCommand(model: "old"))) == .counted(0))
-        #expect(try test.apply(.modelStep(.finish(model: "new"))) == .counted(0))
+        #expect(try test.apply(.model(.use(UseModelCommand(model: "old")))) == .counted(0))
+        #expect(try test.apply(.model(.step(.finish(model: "new")))) == .counted(0))
         try dropAll(but: ["old"])
         #expect(try count("vectors") == 2 && count("passages") == 0)
     }
@@ -110,7 +110,7 @@ import Testing
 
     @Test func `installing a snapshot unloads dropped vectors even if another model has the row`() throws {
         try set("a", [0, 0, 1, 0], of: "new")
-        try test.apply(.modelStep(.report(node: 2, ModelState.Node(files: ["new", "old"], loaded: ["old"]))))
+        try test.apply(.model(.step(.report(node: 2, ModelState.Node(files: ["new", "old"], loaded: ["old"])))))
         var options = StoreOptions()
         options.vectorModel = Self.new
         let behind = try TestStore(options: options)

@@ -35,7 +35,7 @@ struct RunCommand: AsyncParsableCommand {
     /// Returns once the port is open.
     private func serve(_ monitor: IndexMonitor, at address: String) async throws {
         guard let match = address.wholeMatch(of: /\[?(.+?)\]?:([0-9]+)/), let port = UInt16(match.2) else {
-            throw IndexError.permanent("--metrics must be HOST:PORT, such as 127.0.0.1:9187")
+            throw IndexError.permanent("--metrics must be HOST:PORT, such as 127.0.0.1:9277")
         }
         let host = String(match.1)
         let bound: Int = await withCheckedContinuation { continuation in

@@ -22,7 +22,7 @@ extension Command {
         case .touch, .collect, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime,
             .migrateRows:
             true
-        case .setPassages, .modelStep, .reportScrub, .trimHistory: true
+        case .setPassages, .model(.step), .reportScrub, .trimHistory: true
         case .ageLeases, .endLeases: true
         case .renewRecords, .collectRecords, .setRecordPassages: true
         case .purge(let purge): purge.countMax != nil
@@ -91,7 +91,7 @@ extension ApplyContext {
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
         case .erase, .eraseRecords, .reportScrub: return everywhere(.admin)
-        case .useModel, .modelChoice, .modelStep, .setPassages, .retention, .capacity, .trimHistory:
+        case .model, .setPassages, .retention, .capacity, .trimHistory:
             return everywhere(.admin)
         // Only a node proposes a touch (the record of a recall), for memories that the key has read.
         case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)

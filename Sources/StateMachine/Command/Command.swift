@@ -42,9 +42,7 @@ public enum Command: Hashable, Sendable {
     case signedLink(SignedLinkCommand)
     case signedImport(SignedImportCommand)
     case setPassages(SetPassagesCommand)
-    case useModel(UseModelCommand)
-    case modelStep(ModelStepCommand)
-    case modelChoice(ModelChoiceCommand)
+    case model(ModelCommand)
     case lease(LeaseCommand)
     case ageLeases(AgeLeasesCommand)
     case endLeases(EndLeasesCommand)
@@ -104,9 +102,7 @@ public enum Command: Hashable, Sendable {
         case .signedLink(let body): try visitor.visit(body)
         case .signedImport(let body): try visitor.visit(body)
         case .setPassages(let body): try visitor.visit(body)
-        case .useModel(let body): try visitor.visit(body)
-        case .modelStep(let body): try visitor.visit(body)
-        case .modelChoice(let body): try visitor.visit(body)
+        case .model(let command): try command.accept(&visitor)
         case .lease(let body): try visitor.visit(body)
         case .ageLeases(let body): try visitor.visit(body)
         case .endLeases(let body): try visitor.visit(body)
@@ -170,9 +166,9 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.signedLink),
         CommandDecoder(Command.signedImport),
         CommandDecoder(Command.setPassages),
-        CommandDecoder(Command.useModel),
-        CommandDecoder(Command.modelStep),
-        CommandDecoder(Command.modelChoice),
+        CommandDecoder { (body: UseModelCommand) in .model(.use(body)) },
+        CommandDecoder { (body: ModelStepCommand) in .model(.step(body)) },
+        CommandDecoder { (body: ModelChoiceCommand) in .model(.choice(body)) },
         CommandDecoder(Command.lease),
         CommandDecoder(Command.ageLeases),
         CommandDecoder(Command.endLeases),
@@ -192,4 +188,19 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.importRecords),
         CommandDecoder(Command.setRecordPassages),
     ]
+}
+
+/// The commands that choose the cluster's embedding model and carry out its change.
+public enum ModelCommand: Hashable, Sendable {
+    case use(UseModelCommand)
+    case choice(ModelChoiceCommand)
+    case step(ModelStepCommand)
+
+    func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Output {
+        switch self {
+        case .use(let body): try visitor.visit(body)
+        case .choice(let body): try visitor.visit(body)
+        case .step(let body): try visitor.visit(body)
+        }
+    }
 }

@@ -26,7 +26,7 @@ public enum SearchText {
 
 enum FullTextQuery {
     enum Join {
-        /// OR, used by recall and the similar-title lookup.
+        /// OR, used by recall.
         case any
         /// AND, used by search.
         case all

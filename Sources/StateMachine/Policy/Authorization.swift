@@ -61,7 +61,7 @@ extension ApplyContext {
         // These commands do not access a memory that the caller chooses.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settleDeliveries, .setVectors,
             .recordProgress,
-            .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelChoice, .modelStep,
+            .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .model,
             .retention, .capacity, .trimHistory:
             return nil
         }

@@ -153,10 +153,11 @@ class Rows(IndexTest):
         indexer.logged("vectors are not indexed, because pgvector is not")
 
     def test_unusable_databases_end_the_program_with_a_remedy(self) -> None:
+        endpoint = self.node().endpoint
         self.sql("CREATE SCHEMA mneme; CREATE TABLE mneme.schema_version AS SELECT 99 AS version")
-        self.assertIn("upgrade mneme-index", self.index("127.0.0.1:1", "run", code=78))
+        self.assertIn("upgrade mneme-index", self.index(endpoint, "run", code=78))
         self.sql("CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0")
-        self.assertIn("--encoding UTF8", self.index("127.0.0.1:1", "run", "--postgres", "dbname=latin", code=78))
+        self.assertIn("--encoding UTF8", self.index(endpoint, "run", "--postgres", "dbname=latin", code=78))
 
     def test_no_error_shows_the_password(self) -> None:
         server = f"127.0.0.1:{self.postgres.port}"

@@ -56,9 +56,10 @@ class Postgres:
 
     def __init__(self, *settings: str) -> None:
         assert TOOLS, "PostgreSQL is not installed; run: apt-get install postgresql"
-        self.home, self.port, self.settings = Path(tempfile.mkdtemp(prefix="mneme-pg")), free_port(), settings
-        # PostgreSQL refuses to run as root.
+        # PostgreSQL refuses to run as root, and another user may be unable to enter root's TMPDIR.
         self.user = "nobody" if os.getuid() == 0 else None
+        self.home = Path(tempfile.mkdtemp(prefix="mneme-pg", dir="/tmp" if self.user else None))
+        self.port, self.settings = free_port(), settings
         (self.home / "password").write_text(PASSWORD)
         if self.user:
             shutil.chown(self.home, self.user)

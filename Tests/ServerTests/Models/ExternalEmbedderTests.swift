@@ -40,8 +40,10 @@ import Testing
         }
     }
 
-    @Test func `a refused text does not affect the others in its batch or the endpoint's health`() async throws {
-        try await StandInEndpoint.run { _, url in
+    @Test(arguments: [400, 403])
+    func `a refused text does not affect the others in its batch or the endpoint's health`(status: Int) async throws {
+        try await StandInEndpoint.run { standIn, url in
+            standIn.change { $0.poisonStatus = status }
             let embedder = Self.embedder(url)
             let texts = ["boat", "poison", "apple", String(repeating: "word ", count: 90) + "poison", "ship"]
             let expected = texts.map { $0.contains("poison") ? nil : Self.unit($0) }
@@ -104,7 +106,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [400, 500, 503, 307])
+    @Test(arguments: [400, 403, 500, 503, 307])
     func `an endpoint that fails for every text refuses none`(status: Int) async throws {
         try await StandInEndpoint.run { standIn, url in
             var response = StandInEndpoint.error(status, "broken")

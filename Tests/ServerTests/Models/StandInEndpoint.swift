@@ -20,6 +20,7 @@ final class StandInEndpoint: Sendable {
         var textsMax = Int.max
         var knowsBase64 = true
         var refusesPoison = true
+        var poisonStatus = 400
         /// While this is set, no request is answered.
         var hangs = false
         /// The response to every request, in place of vectors.
@@ -71,7 +72,7 @@ final class StandInEndpoint: Sendable {
         if inputs.count > behavior.textsMax { return Self.error(413, "too many inputs") }
         if inputs.contains(where: { $0.utf8.count > behavior.textBytesMax }) { return Self.error(500, "too long") }
         if behavior.refusesPoison, let text = inputs.first(where: { $0.contains("poison") }) {
-            return Self.error(400, "refused: \(text)")
+            return Self.error(behavior.poisonStatus, "refused: \(text)")
         }
         let data = inputs.enumerated().reversed().map { index, text -> JSONValue in
             let vector = Self.vector(of: text, behavior)

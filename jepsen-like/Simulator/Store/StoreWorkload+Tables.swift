@@ -168,11 +168,12 @@ extension StoreWorkload {
         case 0:
             var external = ExternalModel(endpoint: "http://127.0.0.1:\(1 + random.next(below: 9))/v1", name: tag)
             (external.tag, external.fingerprint) = (tag, floats())
-            let use = Command.useModel(UseModelCommand(model: tag))
-            return [use, use, .modelChoice(.external(external)), .modelChoice(.clear)][random.next(below: 4)]
-        case 1: return .modelStep(.finish(model: tag))
-        case 2: return .modelStep(.report(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
-        case 3, 4: return .modelStep(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) }))
+            let use = Command.model(.use(UseModelCommand(model: tag)))
+            return [use, use, .model(.choice(.external(external))), .model(.choice(.clear))][random.next(below: 4)]
+        case 1: return .model(.step(.finish(model: tag)))
+        case 2:
+            return .model(.step(.report(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag]))))
+        case 3, 4: return .model(.step(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) })))
         case 5..<9:
             // Use a fresh ID. The shared IDs change text so often that few passages would arrive in time or survive.
             var command = store()

@@ -37,7 +37,7 @@ public struct LoadOptions: Hashable, Sendable {
     /// Size of the key space.
     public var keys: Int
     /// The number of words from a shared vocabulary in each title, in addition to its unique word. Storing a memory
-    /// searches for similar titles, and each shared word makes that search examine all memories that contain it.
+    /// searches for similar titles, and each shared word gives that search more titles to rank.
     public var titleWords: Int
     public var seed: UInt64
     /// Seconds after which an operation counts as an error.

@@ -81,6 +81,8 @@ enum LifecycleTools {
     static let archiveStats = Tool("archive_stats", .reads, "Count archived memories by namespace.") { call in
         let counts = try await call.operations.archiveCounts(call.caller).value
         let total = counts.reduce(0) { $0 + $1.count }
-        return ["archived_total": .count(total), "by_namespace": .array(counts.map(\.json))]
+        let rows = JSONValue.leading(counts) { $0.json }
+        let result: JSONValue = ["archived_total": .count(total), "by_namespace": .array(rows)]
+        return result.markingCut(to: rows.count, of: counts.count, as: "total_namespaces")
     }
 }

@@ -248,7 +248,7 @@ struct EmbeddingBacklog: Sendable {
             (status.external(tag) != nil || $0.files.contains(tag)) && !$0.loaded.contains(tag)
         }
         guard !isLoading || ContinuousClock.now >= since + Self.loadTimeout else { return }
-        try await submit(.modelStep(.finish(model: tag)))
+        try await submit(.model(.step(.finish(model: tag))))
         progress.complete = nil
     }
 
@@ -264,7 +264,7 @@ struct EmbeddingBacklog: Sendable {
         let step = try await service.read { (reader) throws(StoreError) in try reader.dropStep(keeping: kept) }
         progress.keptTags = step == nil ? kept : nil
         guard let step else { return false }
-        try await submit(.modelStep(step))
+        try await submit(.model(.step(step)))
         try await Task.sleep(for: ContinuousClock.now - begin)
         return true
     }

@@ -57,7 +57,7 @@ struct ModelSyncJob: Sendable {
             guard service.featureLevel() >= FeatureLevel.embeddingModels else { continue }
             let account = models.report(in: store)
             guard account != store.modelState().nodes[nodeID] ?? ModelState.Node() else { continue }
-            let command = Command.modelStep(.report(node: nodeID, account))
+            let command = Command.model(.step(.report(node: nodeID, account)))
             do throws(ServiceError) {
                 _ = try await service.submit(
                     CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: command),

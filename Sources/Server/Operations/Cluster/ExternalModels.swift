@@ -34,7 +34,7 @@ extension MemoryOperations {
         }
         model.fingerprint = same?.fingerprint ?? model.fingerprint
         model.tag = same?.tag ?? Self.tag(of: model)
-        let found = try await submitCounting(.modelChoice(.external(model)), caller, needs: .admin, at: now())
+        let found = try await submitCounting(.model(.choice(.external(model))), caller, needs: .admin, at: now())
         return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0))
     }
 

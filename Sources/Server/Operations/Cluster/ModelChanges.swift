@@ -42,7 +42,8 @@ extension MemoryOperations {
             do { try await Task.sleep(for: .milliseconds(100)) } catch { throw OperationError(.conflict(problem)) }
             status = await service.status()
         }
-        let found = try await submitCounting(.useModel(UseModelCommand(model: tag)), caller, needs: .admin, at: now())
+        let found = try await submitCounting(
+            .model(.use(UseModelCommand(model: tag))), caller, needs: .admin, at: now())
         return found.with(
             ModelChange(tag: tag, isInProgress: found.value > 0, warning: status.missingFilesWarning(forModel: tag)))
     }
@@ -52,7 +53,7 @@ extension MemoryOperations {
     public func clearModel(_ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try caller.authorize(.admin)
         try await requireLevel(FeatureLevel.externalVectors, for: "clearing the model", caller)
-        let found = try await submitCounting(.modelChoice(.clear), caller, needs: .admin, at: now())
+        let found = try await submitCounting(.model(.choice(.clear)), caller, needs: .admin, at: now())
         return found.with(found.value > 0)
     }
 

@@ -190,8 +190,8 @@ final class EmbeddingEndpoint: Sendable {
         if mayQuote, status != 401, status != 403, let message = message(in: response) {
             quote = " (\(Validation.shortened(key?.redacting(message) ?? message).escapedLine))"
         }
-        // llama.cpp reports a text that is too long with 500.
-        let isRejection = [400, 413, 422, 500].contains(status)
+        // llama.cpp reports a text that is too long with 500. Content filters and firewalls refuse a text with 403.
+        let isRejection = [400, 403, 413, 422, 500].contains(status)
         var failure = EndpointFailure(
             isRejection ? .rejected(status: status) : .unusable, "it responded with \(status)\(quote); \(advice)")
         failure.pause = response.retryDelaySeconds.map { .seconds(min($0, pauseSecondsMax)) }

@@ -162,7 +162,10 @@ public final class ExternalEmbedder: Sendable {
             // No text is to blame, so the batch was too large.
             state.withLock { state in
                 state.batchSize = batch.count / 2
-                if case .rejected(..<500) = failure.kind { state.batchSizeMax = state.batchSize }
+                // A 403 states no limit, because it may be due to a key that has since been replaced.
+                if case .rejected(let status) = failure.kind, status < 500, status != 403 {
+                    state.batchSizeMax = state.batchSize
+                }
             }
         }
         return vectors

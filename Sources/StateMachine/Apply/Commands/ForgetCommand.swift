@@ -116,12 +116,21 @@ extension ApplyContext {
             // Without an index, the later steps together scan the table once. With one, each step would sort all
             // remaining rows.
             table += " NOT INDEXED"
+            if let namespace = command.namespace, try hasFewRows(namespace) {
+                conditions.append("row IN (SELECT row FROM memories WHERE namespace = ?1)")
+            }
         }
         values.append(.count(laterRowsMax ?? -1))
         let filter = conditions.joined(separator: " AND ")
         return try rows("SELECT row FROM \(table) WHERE \(filter) ORDER BY row LIMIT ?\(values.count)", values) {
             $0.int64(0)
         }
+    }
+
+    /// Returns true if each step can afford to list the namespace, instead of scanning the rows of all others.
+    private func hasFewRows(_ namespace: String) throws(StoreError) -> Bool {
+        let sql = "SELECT row FROM memories WHERE namespace = ?1 LIMIT 1 OFFSET 16384"
+        return try rows(sql, [.text(namespace)]) { $0.int64(0) }.isEmpty
     }
 
     private func textQuery(_ pattern: String) -> PhraseQuery {

@@ -35,11 +35,14 @@ async function writers(signal) {
 
 /** @param {AbortSignal} signal */
 async function registrations(signal) {
-  const { agents } = await get('/api/v1/agents', {}, signal);
+  const { agents, truncated, total } = await get('/api/v1/agents', {}, signal);
   if (!agents.length) return note('No agent is registered. An agent can write without registering.');
-  return table('Registrations', ['Agent', 'Type', 'Capabilities', 'Last seen'],
+  const rows = table('Registrations', ['Agent', 'Type', 'Capabilities', 'Last seen'],
     agents.map((/** @type {Registration} */ found) =>
       [agentLink(found.agent_id), found.agent_type, found.capabilities.join(', '), ago(found.last_seen_at)]));
+  if (!truncated) return rows;
+  const cut = `The first ${number(agents.length)} of ${number(total)} agents. `;
+  return [note(cut, h('code', {}, 'mneme agents list'), ' shows all.'), rows];
 }
 
 /** @param {Key} key */
