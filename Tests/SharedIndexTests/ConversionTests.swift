@@ -22,7 +22,8 @@ import struct RaftCore.SplitMix64
 
     @Test(arguments: [
         ("0000-12-31T23:59:59Z", "-infinity"), ("0001-01-01T00:00:00+00:01", "-infinity"),
-        ("0001-01-01T00:00:00Z", "0001-01-01T00:00:00+00:00"), ("9999-12-31T23:59:59-01:00", "infinity"),
+        ("0001-01-01T00:00:00Z", "0001-01-01T00:00:00+00:00"),
+        ("9999-12-31T23:59:59-01:00", "9999-12-31T23:59:59.999999999+00:00"),
         ("2026-01-01T23:59:00+23:59", "2026-01-01T00:00:00+00:00"), ("no time", "no time"),
     ])
     func `times are converted to ones that PostgreSQL accepts`(text: String, literal: String) {

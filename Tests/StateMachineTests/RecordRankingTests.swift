@@ -113,7 +113,9 @@ import Testing
         #expect(try find("x", Self.east).page.items.map(\.score) == [0.5, 0] && test.store.vectorCount() == 0)
         try test.apply(
             #require(
-                try test.read { reader throws(StoreError) in try reader.dropStep(keeping: []) }.map(Command.modelStep)))
+                try test.read { reader throws(StoreError) in try reader.dropStep(keeping: []) }.map {
+                    .model(.step($0))
+                }))
         #expect(try unembedded() == [-6, -7])
     }
 

@@ -73,12 +73,10 @@ struct FeedPage: Sendable {
     /// left for PostgreSQL to accept or refuse.
     static func timeLiteral(_ text: String) -> String {
         guard let instant = Timestamp.instant(text) else { return text }
-        if instant.seconds < firstSecond { return "-infinity" }
-        return instant.seconds > lastSecond ? "infinity" : Timestamp.text(instant)
+        return instant.seconds < firstSecond ? "-infinity" : Timestamp.text(instant)
     }
 
     private static let firstSecond = Timestamp.daysSinceEpoch(year: 1, month: 1, day: 1) * 86_400
-    private static let lastSecond = Timestamp.daysSinceEpoch(year: 10_000, month: 1, day: 1) * 86_400 - 1
 
     private static func converting(_ times: [String], of item: JSONValue) -> JSONValue {
         times.reduce(item) { item, key in item.adding(key, item[key]?.stringValue.map { .string(timeLiteral($0)) }) }
