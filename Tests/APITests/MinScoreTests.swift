@@ -42,8 +42,9 @@ import Testing
     }
 
     @Test func `a memory from the period in the query is more relevant`() async {
-        #expect(await relevance("context=shed+repairs+today&min_score=0") == [0.3])
-        #expect(await relevance("context=shed+repaired+was+today&min_score=0") == [0.405])
+        // In the present tense, "today" may mean "nowadays".
+        #expect(await relevance("context=shed+repair+is+today&min_score=0.2") == [0.3])
+        #expect(await relevance("context=shed+repair+was+today&min_score=0.2") == [0.405])
     }
 
     @Test(arguments: [("?", [0.9, 0.9]), (".", [0.9])])

@@ -207,7 +207,7 @@ struct PermissionTableTests {
         let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
         let namespace = isAimed ? "namespace=vault" : ""
         if line.contains("erasures") { return await node.call(line, by: agent) }
-        if line.hasPrefix("GET"), ["history", "retention", "feed"].contains(last) {
+        if line.hasPrefix("GET"), ["history", "retention", "feed", "model"].contains(last) {
             return await node.call(aimed(line), by: agent)
         }
         if line.hasSuffix("feed/query") { return await node.call(line, "{'text':'lantern'}", by: agent) }
@@ -226,7 +226,7 @@ struct PermissionTableTests {
             let body = (bodies[line] ?? bodies[last] ?? "{}").replacing("VERSION", with: version)
             return await node.call(aimed(line), aimed(body), by: agent)
         }
-        let query = last == "peers" ? "address=x" : entry.name.contains("{") ? "" : namespace
+        let query = last == "peers" ? "address=x" : entry.name.contains("{") || last == "model" ? "" : namespace
         return await node.call(aimed("\(line)?\(query)"), by: agent)
     }
 }
