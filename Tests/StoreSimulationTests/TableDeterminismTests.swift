@@ -56,7 +56,9 @@ import Testing
         let log = Self.log(seed: 20_261)
         let kinds = Set(
             try log.filter { $0.kind == .command }.map { entry in
-                String("\(try CommandCodec.decode(entry.command).command)".prefix { $0 != "(" })
+                let command = try CommandCodec.decode(entry.command).command
+                let text = if case .model(let inner) = command { "\(inner)" } else { "\(command)" }
+                return String(text.prefix { $0 != "(" })
             })
         #expect(kinds.count == 59, "the log holds \(kinds.sorted())")
 
