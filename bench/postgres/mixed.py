@@ -10,6 +10,7 @@ import base64
 import json
 import os
 import random
+import signal
 import socket
 import statistics
 import struct
@@ -179,10 +180,14 @@ class Mneme:
     async def settle(self) -> None:
         """Waits until every memory has its vector on every node."""
         for port in self.ports:
-            while (
-                b"\nmneme_vectors_pending 0\n" not in urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics").read()
-            ):
+            while self.pending_vectors(port):
                 await asyncio.sleep(0.02)
+
+    @staticmethod
+    def pending_vectors(port: int) -> int:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/cluster/v1/status") as response:
+            vectors = json.load(response)["vectors"]
+        return int(vectors["memories"] - vectors["count"])
 
 
 class Postgres:
@@ -355,6 +360,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=10)
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     os.environ.pop("MNEME_EMBEDDINGS", None)
     with ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.directory)))
