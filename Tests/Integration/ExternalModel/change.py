@@ -76,10 +76,11 @@ class Stage:
 
     def start_llama(self) -> None:
         # With so small a batch, the server rejects the passages of a long memory, which the node must then split.
+        # Its prompt cache only slows embeddings down.
         self.start(
             "llama", "llama-server", "--model", self.model, "--embeddings", "--host", "127.0.0.1", "--port",
             str(self.llama_port), "--api-key-file", str(self.directory / "key"), "--threads", "1", "--batch-size",
-            "128", "--ubatch-size", "128")
+            "128", "--ubatch-size", "128", "--cache-ram", "0")
         until("llama.cpp serves", lambda: fetch(self.llama_port, "/health"))
 
     def run(self, *arguments: str, code: int = 0) -> str:
@@ -118,8 +119,9 @@ def change(stage: Stage, name: str, *options: str) -> None:
 def drill(stage: Stage, rounds: str) -> None:
     def wait_for_writes(count: int) -> None:
         wanted = stage.statuses()[0]["applied_index"] + count
-        until("the drill writes", lambda: stage.statuses()[0]["applied_index"] > wanted)
-        assert stage.processes["drill"].poll() is None, "the drill ended too early; give it more rounds"
+        has_ended = stage.processes["drill"].poll
+        until("the drill writes", lambda: stage.statuses()[0]["applied_index"] > wanted or has_ended() is not None)
+        assert has_ended() is None, "the drill ended too early; give it more rounds"
 
     stage.start(
         "drill", stage.mneme, "drill", "freshness", "--against", stage.endpoints, "--rounds", rounds, "--clients", "2",

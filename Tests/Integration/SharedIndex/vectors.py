@@ -54,8 +54,10 @@ class FeedHandler(BaseHTTPRequestHandler):
 
     def respond(self, document: object) -> None:
         body = json.dumps(document).encode()
+        # The client recognizes a node by its applied index.
+        head = b"HTTP/1.1 200 OK\r\nConnection: close\r\nX-Mneme-Applied-Index: 1\r\nContent-Length: %d\r\n\r\n"
         with contextlib.suppress(ConnectionError):
-            self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n" % len(body) + body)
+            self.wfile.write(head % len(body) + body)
 
     def log_message(self, format: str, *arguments: object) -> None:
         pass
