@@ -67,24 +67,45 @@ extension EvalCommand {
         return GeneratedSet(set: set, unanswerable: unanswerable, fingerprint: fingerprint, summary: summary)
     }
 
-    /// Evaluates the node at `--endpoint`, or starts one with `--serve` and stops it again even after an error.
+    /// Evaluates the node at `--endpoint`, or nodes that it starts with `--serve`.
     func evaluate(_ made: GeneratedSet) async throws {
-        if let serve {
-            let node = try await ServedNode.start(
-                executable: serve, flags: serveFlags.split(separator: " ").map(String.init))
-            do {
-                try await evaluate(made, at: node.endpoint, served: node)
-            } catch {
-                try await node.stop()
-                throw error
-            }
-            try await node.stop()
-        } else if let endpoint {
-            try await evaluate(made, at: Endpoint(parsing: endpoint))
+        var report: EvalReport
+        if let endpoint {
+            report = try await evaluate(made, at: Endpoint(parsing: endpoint))
+        } else {
+            report = try await withNodes(1) { try await evaluate(made, at: $0[0].endpoint, served: $0[0]) }
         }
+        if shards > 1 {
+            let fleet = try await withNodes(shards) { try await FleetComparison($0, made.set, against: report.before) }
+            print("\n" + fleet.text)
+            report.fleet = fleet
+        }
+        if let json {
+            let document = JSONValue.object(report.json(set: made.summary)).encoded()
+            try Data(document).write(to: URL(fileURLWithPath: json))
+        }
+        try report.fleet?.check()
     }
 
-    private func evaluate(_ made: GeneratedSet, at endpoint: Endpoint, served: ServedNode? = nil) async throws {
+    /// Starts nodes, and stops them again even after an error.
+    private func withNodes<Value>(_ count: Int, _ body: ([ServedNode]) async throws -> Value) async throws -> Value {
+        guard let serve else { throw EvalError("the arguments were not validated") }
+        var nodes: [ServedNode] = []
+        let result: Result<Value, any Error>
+        do {
+            let flags = serveFlags.split(separator: " ").map(String.init)
+            for _ in 0..<count { nodes.append(try await ServedNode.start(executable: serve, flags: flags)) }
+            result = .success(try await body(nodes))
+        } catch {
+            result = .failure(error)
+        }
+        for node in nodes { try await node.stop() }
+        return try result.get()
+    }
+
+    private func evaluate(
+        _ made: GeneratedSet, at endpoint: Endpoint, served: ServedNode? = nil
+    ) async throws -> EvalReport {
         let node = RecallNode(endpoint: endpoint, isPlain: plain, explains: explain)
         try await node.requireEmptyStore()
         if !plain, modeList.contains(where: \.reranks) { try await node.requireReranker() }
@@ -123,10 +144,7 @@ extension EvalCommand {
             report.after = try await measureAll(measurement)
             print("\n" + report.changes)
         }
-        if let json {
-            let document = JSONValue.object(report.json(set: made.summary)).encoded()
-            try Data(document).write(to: URL(fileURLWithPath: json))
-        }
+        return report
     }
 
     private func measureAll(_ measurement: Measurement) async throws -> [ModeResult] {

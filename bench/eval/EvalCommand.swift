@@ -48,6 +48,8 @@ struct EvalCommand: AsyncParsableCommand {
     var rounds = 4
     @Option(help: "The ranking to use during those rounds.")
     var useMode = "default"
+    @Option(help: "Also measure a fleet of this many --serve nodes, and fail if its R@10 is over 2 points lower.")
+    var shards = 1
     @Flag(help: "Omit the request fields ranking, rerank, touch and explain.")
     var plain = false
     @Flag(help: "Also request score explanations, which make responses larger.")
@@ -74,6 +76,8 @@ struct EvalCommand: AsyncParsableCommand {
         }
         if EvalCommand.day(until) == nil { throw ValidationError("--until must be a date such as 2026-10-31") }
         guard (0...1).contains(minScore) else { throw ValidationError("--min-score must be 0 to 1") }
+        guard (1...64).contains(shards) else { throw ValidationError("--shards must be 1 to 64") }
+        if shards > 1, serve == nil || plain { throw ValidationError("--shards needs --serve, and excludes --plain") }
         if modeList.isEmpty { throw ValidationError("--modes names no ranking") }
     }
 

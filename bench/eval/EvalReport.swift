@@ -16,6 +16,7 @@ struct EvalReport: Sendable {
     /// The processor, if the node runs on this machine.
     var machine: String?
     var minScore: MinScoreResult?
+    var fleet: FleetComparison?
 
     /// Formats what a query costs in each mode.
     static func costs(_ results: [ModeResult]) -> String {
@@ -142,6 +143,7 @@ struct EvalReport: Sendable {
         if let residentBytes { object["resident_bytes"] = .integer(Int64(residentBytes)) }
         object["processor"] = machine.map(JSONValue.string)
         object["min_score"] = minScore.map { .object($0.json) }
+        object["fleet"] = fleet.map { .object($0.json) }
         object["before_use"] = .object(EvalReport.byMode(before))
         if !after.isEmpty { object["after_use"] = .object(EvalReport.byMode(after)) }
         return object

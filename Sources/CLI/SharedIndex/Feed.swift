@@ -13,10 +13,26 @@ package struct Feed: Sendable {
     }
 
     private let client: MemoryClient
+    package let region: String?
+    /// The shard of a fleet that the endpoints are asked for, or nil for their own cluster.
+    var shard: String? { client.options.shard }
 
-    package init(_ client: MemoryClient) { self.client = client }
+    /// - Parameter region: Where the database is. The feed leaves out subtrees that are bound to other regions.
+    package init(_ client: MemoryClient, region: String? = nil) {
+        self.client = client
+        self.region = region
+    }
 
-    var endpoints: String { client.endpoints.map(\.description).joined(separator: ",") }
+    var endpoints: String {
+        client.endpoints.map(\.description).joined(separator: ",") + (shard.map { " (shard \($0))" } ?? "")
+    }
+
+    func confined(to shard: String) -> Feed { Feed(client.confined(to: shard), region: region) }
+
+    /// Returns the feed of each shard, or only this one outside a fleet.
+    package func ofEachShard() async throws(IndexError) -> [Feed] {
+        try await head().fleet?.shards.map(confined) ?? [self]
+    }
 
     /// - Parameters:
     ///   - position: Empty to start a copy.
@@ -29,6 +45,7 @@ package struct Feed: Sendable {
         var query = QueryString()
         query.add("after", position.isEmpty ? nil : position)
         query.add("limit", limit)
+        query.add("region", region)
         query.add("vectors", withVectors ? nil : "false")
         query.add("wait", waits ? 1 : nil)
         let json = try await send(ClientRequest(method: "GET", target: "/api/v2/feed" + query.text))

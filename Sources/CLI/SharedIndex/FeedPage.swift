@@ -4,8 +4,15 @@ import TextFormats
 
 /// One page of `GET /api/v2/feed`, with its values converted to what PostgreSQL accepts.
 struct FeedPage: Sendable {
+    struct Fleet {
+        var root: String
+        var shards: [String]
+    }
+
     let identity: String
     let clusterName: String
+    /// The fleet that the cluster is a shard of.
+    let fleet: Fleet?
     let position: String
     /// The log index of the snapshot that the page was read from.
     let index: Int
@@ -40,6 +47,9 @@ struct FeedPage: Sendable {
         else { return nil }
         (self.identity, self.position, self.index, self.hasMore) = (identity, position, index, hasMore)
         self.clusterName = clusterName
+        fleet = json["fleet"]?["root"]?.stringValue.map {
+            Fleet(root: $0, shards: json["fleet"]?["shards"]?.arrayValue?.compactMap(\.stringValue) ?? [])
+        }
         completesVectors = withVectors && !hasMore
         completeIndex = json["complete_index"]?.integerValue
         restart = json["restart"]?.stringValue

@@ -3,12 +3,13 @@ import Foundation
 import Synchronization
 import TextFormats
 
-/// The log and the metrics of `mneme-index run`.
+/// The log and the metrics of one source in `mneme-index run`.
 package final class IndexMonitor: Sendable {
     /// A condition that is logged when it changes, not each time that it is seen.
-    enum Topic: String {
+    package enum Topic: String {
         case feeding = "feeding the index"
         case vectorIndex = "maintaining the HNSW index"
+        case locating = "answering a node"
         case pgvector, silentSources
     }
 
@@ -30,7 +31,7 @@ package final class IndexMonitor: Sendable {
     private let state: Mutex<State>
 
     /// - Parameter name: The label of the metrics until the source has been read.
-    package init(name: String?) { state = Mutex(State(name: name ?? "")) }
+    init(name: String?) { state = Mutex(State(name: name ?? "")) }
 
     var hasVectors: Bool { state.withLock { $0.hasVectors } }
 
@@ -44,12 +45,12 @@ package final class IndexMonitor: Sendable {
         if let text, text != former { log(text) }
     }
 
-    func failed(_ error: IndexError, topic: Topic) {
+    package func failed(_ error: IndexError, topic: Topic) {
         state.withLock { $0.errors += 1 }
         note("\(topic.rawValue) failed, and is being retried: \(error)", topic: topic)
     }
 
-    func recovered(topic: Topic) {
+    package func recovered(topic: Topic) {
         if state.withLock({ $0.notes.removeValue(forKey: topic) }) != nil { log("\(topic.rawValue) works again") }
     }
 
@@ -86,11 +87,12 @@ package final class IndexMonitor: Sendable {
         }
     }
 
-    /// The metrics in Prometheus's text format.
-    package var metrics: String {
+    fileprivate typealias Metric = (name: String, help: String, value: any CustomStringConvertible)
+
+    fileprivate var metrics: (label: String, values: [Metric]) {
         let state = state.withLock { $0 }
         let lag = Console.fixed((ContinuousClock.now - state.completeAt) / .seconds(1), decimals: 3)
-        let values: [(name: String, help: String, value: any CustomStringConvertible)] = [
+        let values: [Metric] = [
             ("lag_seconds", "Time since the rows last held every write.", lag),
             ("copying", "1 while the cluster is being copied.", state.isCopying ? 1 : 0),
             ("refused_rows", "Rows of this cluster in mneme.refused.", state.refused),
@@ -100,13 +102,33 @@ package final class IndexMonitor: Sendable {
             ("errors_total", "Attempts that failed and were retried.", state.errors),
         ]
         let label = state.name.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n")
-        return values.map { metric in
-            """
-            # HELP mneme_index_\(metric.name) \(metric.help)
-            # TYPE mneme_index_\(metric.name) \(metric.name.hasSuffix("_total") ? "counter" : "gauge")
-            mneme_index_\(metric.name){source="\(label)"} \(metric.value)
+        return (label, values)
+    }
+}
 
-            """
+/// The monitors of all sources that one process feeds.
+package final class IndexMonitors: Sendable {
+    private let monitors: Mutex<[IndexMonitor]>
+
+    /// - Parameter name: The label of the first source's metrics until it has been read.
+    package init(name: String?) { monitors = Mutex([IndexMonitor(name: name)]) }
+
+    /// Never empty.
+    package var all: [IndexMonitor] { monitors.withLock { $0 } }
+
+    func add(name: String) -> IndexMonitor {
+        let monitor = IndexMonitor(name: name)
+        monitors.withLock { $0.append(monitor) }
+        return monitor
+    }
+
+    /// The metrics in Prometheus's text format.
+    package var metrics: String {
+        let sources = all.map(\.metrics)
+        return sources[0].values.enumerated().map { position, metric in
+            let name = "mneme_index_" + metric.name
+            return "# HELP \(name) \(metric.help)\n# TYPE \(name) \(name.hasSuffix("_total") ? "counter" : "gauge")\n"
+                + sources.map { "\(name){source=\"\($0.label)\"} \($0.values[position].value)\n" }.joined()
         }.joined()
     }
 }

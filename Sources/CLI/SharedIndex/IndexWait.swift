@@ -8,20 +8,28 @@ package struct IndexWait {
         deadline = .now + .seconds(seconds)
     }
 
-    /// Waits for the cluster behind `feed`.
+    /// Waits for the clusters behind `feeds`.
     /// - Parameter index: Nil for every write that has been acknowledged.
-    package func run(_ feed: Feed, index: Int?, withVectors: Bool) async throws(IndexError) {
-        let head = try await feed.head()
-        try await run(index: index ?? head.index, withVectors: withVectors) { $0.identity == head.identity }
+    package func run(_ feeds: [Feed], index: Int?, withVectors: Bool) async throws(IndexError) {
+        for feed in feeds {
+            let head = try await feed.head()
+            try await run(index: index ?? head.index, withVectors: withVectors) { $0.identity == head.identity }
+        }
     }
 
     /// Waits for the source that `isWanted` selects.
     package func run(index: Int, withVectors: Bool, _ isWanted: (Source) -> Bool) async throws(IndexError) {
+        // Later writes must not prolong the wait. The log index is no bound, because a move raises a shard's versions.
+        var versionMax: Int?
         while true {
             let source = try Source.all(in: database).first(where: isWanted)
             var problem = Self.problem(of: source, index: index)
             let awaitsVectors = problem == nil && withVectors
-            if awaitsVectors, let source { problem = try missingVectors(of: source, index: index) }
+            if awaitsVectors, let source {
+                let sql = "SELECT max(version) FROM mneme.memories WHERE cluster = $1"
+                if versionMax == nil { versionMax = try database.run(sql, source.name).rows.first?.integer(0) ?? 0 }
+                problem = try missingVectors(of: source, versionMax: versionMax ?? 0)
+            }
             guard let problem else { return }
             guard .now < deadline else { throw IndexError("timed out, because \(problem)") }
             await pause(seconds: awaitsVectors ? 0.25 : 0.02)
@@ -35,14 +43,16 @@ package struct IndexWait {
         return complete < index ? "the index is complete through log index \(complete) of \(index); \(remedy)" : nil
     }
 
-    private func missingVectors(of source: Source, index: Int) throws(IndexError) -> String? {
+    private func missingVectors(of source: Source, versionMax: Int) throws(IndexError) -> String? {
         let vectors = try VectorExtension(database)
         guard vectors.isUsable else { return vectors.advice }
+        // A shard without memories names no model.
+        guard versionMax > 0 else { return nil }
         guard source.model != nil else { return "the cluster has no model, and so no vectors; run: mneme model fetch" }
         let hasVectors = source.vectorTable.map { "EXISTS (SELECT FROM \($0) v WHERE v.cluster = $1 AND v.id = m.id)" }
         let missing = try database.run(
             "SELECT id FROM mneme.memories m WHERE cluster = $1 AND version <= $2 AND NOT \(hasVectors ?? "false") LIMIT 1",
-            source.name, index)
+            source.name, versionMax)
         return missing.rows.first.map { "the memory \($0[0]) has no vector yet; raise --timeout" }
     }
 }

@@ -48,13 +48,15 @@ package struct Source: Sendable {
     }
 
     /// Gives a cluster its row, unless it has one. A restored cluster takes over the row of its original.
-    /// - Parameter wanted: The name that the operator chose.
+    /// - Parameters:
+    ///   - wanted: The name that the operator chose.
+    ///   - feed: Its shard's name is the default, or else the cluster's.
     static func register(
-        _ head: FeedPage, as wanted: String?, endpoints: String, in database: Database
+        _ head: FeedPage, as wanted: String?, of feed: Feed, in database: Database
     )
         async throws(IndexError)
     {
-        let sources = try all(in: database)
+        let (sources, endpoints) = (try all(in: database), feed.endpoints)
         if let known = sources.first(where: { $0.identity == head.identity }) {
             guard wanted != nil, wanted != known.name else { return }
             throw .permanent(
@@ -67,7 +69,8 @@ package struct Source: Sendable {
         }
         if originals.count > 1 { originals.removeAll { $0.endpoints != endpoints } }
         if originals.count == 1, try await originals[0].handOver(to: head, in: database) { return }
-        let isTaken = sources.contains { $0.name == wanted ?? base }
+        let name = wanted ?? feed.shard ?? base
+        let isTaken = sources.contains { $0.name == name }
         if isTaken, let wanted {
             throw IndexError(
                 "the name '\(wanted)' belongs to another cluster; choose another --name, or if that cluster is gone, "
@@ -77,8 +80,7 @@ package struct Source: Sendable {
             """
             INSERT INTO mneme.sources (name, identity, cluster_name, endpoints) VALUES ($1, $2, $3, $4)
             ON CONFLICT DO NOTHING
-            """, wanted ?? (isTaken ? "\(base)-\(head.identity.prefix(8))" : base), head.identity, head.clusterName,
-            endpoints)
+            """, isTaken ? "\(name)-\(head.identity.prefix(8))" : name, head.identity, head.clusterName, endpoints)
     }
 
     /// Returns false if this source is still being fed, which means that the restored cluster runs beside it.

@@ -5,34 +5,34 @@ import JSON
 ///
 /// The position lives only in PostgreSQL, and moves in the transaction that writes its page. A page therefore takes
 /// effect once, however many instances run, and a restored database continues from where its rows are.
-package struct SourceFeeder {
+struct SourceFeeder: Sendable {
     private static let restartReasons = [
         "start": "copying the cluster",
         "gap": "copying the cluster again, because it no longer has the changes after the index's position",
         "grants": "copying the cluster again, because the key's grants differ; all instances need the same grants",
     ]
 
-    private let feed: Feed
-    private let address: DatabaseAddress
-    private let name: String?
-    private let monitor: IndexMonitor
-    private let vectorIndexer: VectorIndexer
+    let feed: Feed
+    let address: DatabaseAddress
+    /// The name of the source, or nil to derive one from the shard's or the cluster's.
+    let name: String?
+    let monitor: IndexMonitor
+    /// Whether this feeder logs what concerns the whole database, which the others of its process would repeat.
+    let logsForDatabase: Bool
+    let vectorIndexer: VectorIndexer
+    /// Receives the fleet that each page names.
+    let onFleet: @Sendable (FeedPage.Fleet) -> Void
 
-    /// - Parameter name: The name of the source, or nil to derive one from the cluster's.
-    package init(feed: Feed, address: DatabaseAddress, name: String?, monitor: IndexMonitor) {
-        (self.feed, self.address, self.name, self.monitor) = (feed, address, name, monitor)
-        vectorIndexer = VectorIndexer(address: address, monitor: monitor)
-    }
-
-    /// Runs until an error occurs that retrying cannot cure.
-    package func run() async throws(IndexError) -> Never {
-        vectorIndexer.start()
+    /// Runs until an error occurs that retrying cannot cure. Returns if the feed names no shard but leads to a fleet,
+    /// because the endpoints may then be of different shards.
+    func run() async throws(IndexError) {
         while true {
             do throws(IndexError) {
                 let database = try Database(address)
                 try IndexSchema.migrate(database)
                 let head = try await feed.head()
-                try await Source.register(head, as: name, endpoints: feed.endpoints, in: database)
+                if let fleet = head.fleet, feed.shard == nil { return onFleet(fleet) }
+                try await Source.register(head, as: name, of: feed, in: database)
                 try await follow(head.identity, in: database)
             } catch {
                 guard !error.isPermanent else { throw error }
@@ -44,7 +44,7 @@ package struct SourceFeeder {
         }
     }
 
-    /// Returns when the endpoints lead to another cluster, or the source's row is gone.
+    /// Returns when the endpoints lead to another cluster, the cluster founds a fleet, or the source's row is gone.
     private func follow(_ identity: String, in database: Database) async throws(IndexError) {
         var vectors = try VectorExtension(database, creates: true)
         var nextSurvey = ContinuousClock.now
@@ -64,7 +64,8 @@ package struct SourceFeeder {
             } else {
                 page = try await feed.page(after: source.position, withVectors: withVectors, waits: true)
             }
-            guard page.identity == identity else { return }
+            guard page.identity == identity, page.fleet == nil || feed.shard != nil else { return }
+            if let fleet = page.fleet { onFleet(fleet) }
             // The node prepares the next page while this one is written.
             let fetchNext: @Sendable () async -> FeedPage? = {
                 // After a failure the page is requested again, which reports the error.
@@ -151,9 +152,11 @@ package struct SourceFeeder {
     /// Looks for what needs the operator's attention.
     private func survey(_ source: Source, _ vectors: inout VectorExtension, in database: Database) throws(IndexError) {
         try vectors.refresh(database)
-        monitor.note(vectors.advice, topic: .pgvector)
         let warnings = try Source.all(in: database).filter { $0.name != source.name }.compactMap(\.silenceWarning)
-        monitor.note(warnings.isEmpty ? nil : warnings.joined(separator: ". "), topic: .silentSources)
+        if logsForDatabase {
+            monitor.note(vectors.advice, topic: .pgvector)
+            monitor.note(warnings.isEmpty ? nil : warnings.joined(separator: ". "), topic: .silentSources)
+        }
         monitor.surveyed(refused: try source.count("mneme.refused", in: database), silentSources: warnings.count)
     }
 }

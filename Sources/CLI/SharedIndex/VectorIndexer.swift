@@ -11,10 +11,12 @@ struct VectorIndexer: Sendable {
     private static let buildLock = 0x6d6e_656d
 
     private let address: DatabaseAddress
-    private let monitor: IndexMonitor
+    private let monitors: IndexMonitors
     private let arrival = NSCondition()
+    /// The indexes serve all sources, so their errors are counted for the first.
+    private var monitor: IndexMonitor { monitors.all[0] }
 
-    init(address: DatabaseAddress, monitor: IndexMonitor) { (self.address, self.monitor) = (address, monitor) }
+    init(address: DatabaseAddress, monitors: IndexMonitors) { (self.address, self.monitors) = (address, monitors) }
 
     func start() {
         Thread.detachNewThread {
@@ -33,7 +35,7 @@ struct VectorIndexer: Sendable {
 
     private func work() throws(IndexError) {
         // A cluster without vectors needs no second connection.
-        guard monitor.hasVectors else { return }
+        guard monitors.all.contains(where: \.hasVectors) else { return }
         let database = try Database(address)
         guard try VectorExtension(database).isUsable else { return }
         // Building an index waits for all older transactions.

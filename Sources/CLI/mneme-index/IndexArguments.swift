@@ -31,6 +31,9 @@ struct IndexArguments: ParsableArguments {
     @Option(help: "API key for the nodes. (env MNEME_API_KEY)")
     var apiKey: String?
 
+    @Option(help: "The database's region. Subtrees bound to other regions are left out. (env MNEME_INDEX_REGION)")
+    var region: String?
+
     @Option(help: "Seconds to wait for a node, or for the index to catch up.")
     var timeout = 20
 
@@ -63,7 +66,8 @@ struct IndexArguments: ParsableArguments {
             let options = ClientOptions(
                 apiKey: apiKey ?? settings[ClientOptions.keyVariable],
                 attemptTimeoutMilliseconds: min(10_000, milliseconds), callTimeoutMilliseconds: milliseconds)
-            return Feed(MemoryClient(endpoints: list, options: options))
+            return Feed(
+                MemoryClient(endpoints: list, options: options), region: region ?? variable("MNEME_INDEX_REGION"))
         } catch {
             throw IndexError.permanent(DatabaseAddress.redacting([endpoints ?? ""], in: "\(error)"))
         }

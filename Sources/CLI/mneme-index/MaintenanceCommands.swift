@@ -41,10 +41,17 @@ struct VerifyCommand: AsyncParsableCommand {
         discussion: "Exits with 1 if they differ. It works during writes, and needs room for a temporary copy.")
 
     @OptionGroup var options: IndexArguments
-    @Flag(help: "Print one line of JSON.") var json = false
+    @Flag(help: "Print one line of JSON for each cluster.") var json = false
 
     func run() async throws {
-        var verification = try await Verification(try options.feed(), try options.database())
+        var differenceCount = 0
+        for feed in try await options.feed().ofEachShard() { differenceCount += try await verify(feed) }
+        guard differenceCount == 0 else { throw ExitCode.failure }
+    }
+
+    /// Prints the report of one cluster, and returns its number of differences.
+    private func verify(_ feed: Feed) async throws -> Int {
+        var verification = try await Verification(feed, try options.database())
         let progress = ProgressLine()
         defer { progress.finish() }
         let report = try await verification.run(patience: options.timeout) {
@@ -53,7 +60,7 @@ struct VerifyCommand: AsyncParsableCommand {
         progress.finish()
         for note in report.notes { Console.error("Note: \(note)") }
         if json { print(Self.document(report).text) } else { Self.describe(report) }
-        guard report.differenceCount == 0 else { throw ExitCode.failure }
+        return report.differenceCount
     }
 
     private static func document(_ report: Verification.Report) -> JSONValue {

@@ -33,7 +33,11 @@ struct WaitCommand: AsyncParsableCommand {
         if let name = match?.1, let index {
             try await wait.run(index: index, withVectors: vectors) { $0.name == name }
         } else {
-            try await wait.run(try options.feed(), index: index, withVectors: vectors)
+            let feeds = try await options.feed().ofEachShard()
+            guard index == nil || feeds.count == 1 else {
+                throw IndexError("each shard of a fleet has its own log; give the write's X-Mneme-Shard too, as s2:812")
+            }
+            try await wait.run(feeds, index: index, withVectors: vectors)
         }
     }
 }

@@ -8,6 +8,7 @@ extension JSONWriter {
         beginObject()
         member("cluster", .string(cluster))
         member("cluster_name", .string(page.clusterName))
+        if let fleet = page.fleet { member("fleet", ["root": .string(fleet.root), "shards": .strings(fleet.shards)]) }
         member("position", .string(page.position.description))
         member("index", .number(page.position.index))
         member("complete_index", page.completeIndex.map(JSONValue.number) ?? .null)

@@ -29,6 +29,7 @@ extension StoreReader {
 
     /// Returns the average number of tokens in the rows that the key may read.
     func averageTextLength() throws(StoreError) -> Double {
+        if let basis { return basis.counts.averageLength }
         if let own = try ownRows() { return own.averageLength }
         return try textTotals().averageLength
     }

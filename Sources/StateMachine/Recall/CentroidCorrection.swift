@@ -4,7 +4,7 @@
 /// A memory that contains little else is close to every query on that store but answers none. A memory is therefore
 /// penalized if it is closer to the centroid of these neighbours than they are on average, and rewarded if it is
 /// farther.
-struct CentroidCorrection {
+struct CentroidCorrection: Codable {
     /// Minimum number of neighbours. The centroid of fewer memories represents a topic, not a common background.
     static let neighboursMin = 20
     /// A multilingual model encodes the language in every vector, so there is always a large common component to
@@ -32,9 +32,15 @@ struct CentroidCorrection {
     ///   - isMultilingual: whether the embedding model is multilingual.
     /// - Returns: nil if there are too few rows or their centroid is zero.
     init?(of nearest: ArraySlice<NearRow>, _ view: RecallView, isMultilingual: Bool) {
-        let neighbours = nearest.compactMap { view.vector($0.row) }
+        self.init(
+            of: nearest.compactMap { view.vector($0.row) }, cosines: nearest.map(\.cosine),
+            isMultilingual: isMultilingual)
+    }
+
+    /// - Parameter cosines: the similarities of the nearest rows to the query, in descending order.
+    init?(of neighbours: [[Float]], cosines: [Float], isMultilingual: Bool) {
         guard neighbours.count >= Self.neighboursMin else { return nil }
-        medianCosine = Double(nearest[nearest.startIndex + nearest.count / 2].cosine)
+        medianCosine = Double(cosines[cosines.count / 2])
         var sum = neighbours[0]
         for vector in neighbours.dropFirst() {
             for index in 0..<min(sum.count, vector.count) { sum[index] += vector[index] }

@@ -1,9 +1,9 @@
 /// The text, filters and options of a recall.
 ///
 /// This is a plain value. Each API applies its own defaults and limits.
-public struct RecallQuery: Hashable, Sendable {
+public struct RecallQuery: Hashable, Sendable, Codable {
     /// How candidates are found and ordered.
-    public enum Ranking: String, Sendable, CaseIterable {
+    public enum Ranking: String, Sendable, CaseIterable, Codable {
         /// Blends lexical and semantic scores, and gives a bonus to the memories stored just before and after good
         /// matches.
         case `default`
@@ -13,7 +13,7 @@ public struct RecallQuery: Hashable, Sendable {
         case keyword, vector
     }
     /// Which namespaces a query's `namespace` matches.
-    public enum Reach: Hashable, Sendable {
+    public enum Reach: Hashable, Sendable, Codable {
         /// The namespace and all its ancestors. A name without a `/` matches only itself.
         case ancestors
         case exact
@@ -21,6 +21,12 @@ public struct RecallQuery: Hashable, Sendable {
         case subtree
         /// The namespace, its ancestors and `global`.
         case project
+    }
+
+    /// What one shard sends to another. The vector travels separately, in a shorter form.
+    private enum CodingKeys: String, CodingKey {
+        case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
+        case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -43,6 +49,8 @@ public struct RecallQuery: Hashable, Sendable {
     public var asAgent: String?
     /// The namespaces to which the caller's API key is restricted. The reader sets this.
     var namespaces: NamespaceSet?
+    /// Set by the reader if the store may have rows of another shard.
+    var hidingFleet: FleetState?
     /// Whether the model that produced `vector` supports languages other than English.
     public var isMultilingual = false
     /// Whether to fill in `RecallHit.follows`.
@@ -64,6 +72,8 @@ public struct RecallQuery: Hashable, Sendable {
     public var late = LateVectors()
     /// Whether to return the best passage of each hit that is a long memory.
     public var wantsPassages = false
+    /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
+    public var mayUseSharedIndex = true
     public init(
         context: String, namespace: String? = nil, limit: Int = 10, tags: [String] = [], since: String? = nil,
         until: String? = nil, asAgent: String? = nil, budgetTokens: Int? = nil
@@ -80,9 +90,9 @@ public struct RecallQuery: Hashable, Sendable {
 }
 
 /// A memory returned by recall, with its score.
-public struct RecallHit: Hashable, Sendable {
+public struct RecallHit: Hashable, Sendable, Codable {
     /// The components of a score. Before rounding it is `(words + meaning + neighbours + time + standing) · nearness`.
-    public struct Parts: Hashable, Sendable {
+    public struct Parts: Hashable, Sendable, Codable {
         /// The cosine similarity of the query and the memory, or nil if they were not compared.
         public var cosine: Double?
         /// The BM25 score: that of `WordRank`, or FTS5's negated rank for `compat`. It is nil if no term matched or the
@@ -106,6 +116,8 @@ public struct RecallHit: Hashable, Sendable {
         /// How closely the hit is related to the query, from 0 to 1. It is no part of the score, and is set only for
         /// `minScore`.
         public var relevance: Double?
+        /// The score before the nearness factor and rounding are applied.
+        public var sum: Double { words + meaning + neighbours + (time ?? 0) + standing }
         public init() {}
     }
     public var memory: Memory
@@ -132,7 +144,7 @@ public struct RecallHit: Hashable, Sendable {
 }
 
 /// The hits of a recall, best first, and the tokens of the budget that they use.
-public struct RecallResult: Hashable, Sendable {
+public struct RecallResult: Hashable, Sendable, Codable {
     public var hits: [RecallHit]
     public var tokensUsed: Int
     /// Whether vector search contributed to the result.

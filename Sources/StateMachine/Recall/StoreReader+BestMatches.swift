@@ -32,7 +32,7 @@ extension StoreReader {
     func bestMatches(
         _ match: PhraseQuery, _ conditions: QueryParts, wanted: RecallQuery, by formula: Formula, now: String
     ) throws(StoreError) -> [ScoredMatch] {
-        let limit = Int(Self.limit(wanted.limit))
+        let (limit, now) = (Int(Self.limit(wanted.limit)), basis?.now ?? now)
         let metadataScore =
             formula == .search
             ? "\(Self.weights) + \(Self.recency)"
@@ -45,7 +45,7 @@ extension StoreReader {
         try statement.bind([.double(0), .double(try julianDay(now))] + parts.arguments)
         let rowInfo = cachedRowInfo(wanted, formula, now: now)
         let few = try scanOfFewRows(for: match, wanted: wanted, by: formula)
-        var knownScorer = few?.scorer
+        var knownScorer = basis?.counts.scorer(for: match) ?? few?.scorer
         var scoreMin = -Double.infinity
         var best: [ScoredMatch] = []
         guard limit > 0 else { return [] }

@@ -42,10 +42,11 @@ extension StoreReader {
         guard let vector = query.vector else {
             return try compatKeyword(query, limit: query.limit, now: now)
         }
-        var pool = try compatKeyword(query, limit: max(3 * query.limit, 30), now: now)
-        let best = pool.reduce(1.0) { max($0, $1.score) }
+        var pool = try compatKeyword(query, limit: query.compatPool.byWords, now: now)
+        if let least = basis?.compat.scoreMin { pool.removeAll { $0.score < least } }
+        let best = pool.reduce(max(1, basis?.compat.bestScore ?? 1)) { max($0, $1.score) }
         let words = Set(pool.map(\.row))
-        let wanted = max(5 * query.limit, 50)
+        let wanted = query.compatPool.byMeaning
         for offset in pool.indices {
             pool[offset].parts.cosine = view.cosine(pool[offset].row, vector).map(Double.init)
         }
@@ -53,6 +54,7 @@ extension StoreReader {
         for hit in try view.nearest(vector, count: wanted, filter) {
             let cosine = Double(hit.cosine)
             guard !words.contains(hit.row), cosine > Compat.cosineMin else { continue }
+            if let least = basis?.compat.cosineMin, hit.cosine < least { continue }
             var candidate = RecallCandidate(row: hit.row, score: 0)
             candidate.parts.cosine = cosine
             pool.append(candidate)
@@ -74,7 +76,7 @@ extension StoreReader {
         return blended.sorted { $0.score == $1.score ? $0.row < $1.row : $0.score > $1.score }
     }
 
-    private func compatKeyword(
+    func compatKeyword(
         _ query: RecallQuery, limit: Int, now: String
     ) throws(StoreError) -> [RecallCandidate] {
         var wanted = query
@@ -106,4 +108,9 @@ extension StoreReader {
             contentBytes: Int(statement.int64(0)), tier: Int(statement.int64(1)),
             ageDays: statement.isNull(2) ? nil : statement.double(2))
     }
+}
+
+extension RecallQuery {
+    /// The number of candidates of each kind in a hybrid recall with `ranking=compat`.
+    var compatPool: (byWords: Int, byMeaning: Int) { (max(3 * limit, 30), max(5 * limit, 50)) }
 }

@@ -98,7 +98,7 @@ extension StoreReader {
         }
         // No row is from that period, so the query may be quoting an old memory that says *last week*. Use the full
         // term weights.
-        if fromPeriod.isEmpty { downweighted = [] }
+        if fromPeriod.isEmpty { downweighted = basis?.downweighted ?? [] }
         let neighbours = try query.vector.map { vector throws(StoreError) in
             try view.nearest(vector, count: wanted, filter)
         }
@@ -116,11 +116,12 @@ extension StoreReader {
         }
         pool.merge(fromPeriod) { found, _ in found }
         let background = (query.ranking == .default ? neighbours ?? [] : []).prefix(Bounds.pool)
-        var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil)
+        var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
         if query.vector != nil, query.ranking == .vector { blend.semanticWeight = 1 }
         let scoring = DefaultScoring(
             blend: blend, view: view, filter: filter, query: query,
-            centroidCorrection: CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual))
+            centroidCorrection: basis.map(\.centroid)
+                ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual))
         let ranked = try scoring.ranked(pool) { (reply, turn) throws(StoreError) in
             try isReply(reply, to: turn, query, now: now)
         }

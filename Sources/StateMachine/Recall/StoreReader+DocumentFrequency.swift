@@ -11,6 +11,7 @@ extension StoreReader {
         let reach = namespaces.map { RowFilter($0, directory: directory) }
         return try terms.counted(segmenter) { (terms) throws(StoreError) in
             var counted = try terms.map { (term) throws(StoreError) in try count(term, directory) }
+            if let basis { return zip(terms, counted).map(basis.counts.weighing) }
             guard let reach, let total = reach.namespaceRows(directory), total < directory.count else { return counted }
             let scanned = try fewRows(passing: reach, view).flatMap {
                 rows throws(StoreError) in try scan(rows, for: counted)
@@ -24,6 +25,7 @@ extension StoreReader {
                 if own == 0 { counted[offset].forms = [] }
                 let rows = own < Bounds.ownRows ? own : max(Bounds.ownRows, term.rows * total / directory.count)
                 counted[offset].weight = Self.weight(ofWordIn: rows, of: total)
+                counted[offset].readableRows = rows
             }
             return counted
         }
@@ -57,7 +59,7 @@ extension StoreReader {
                 sum += count
             }
         }
-        var counted = CountedTerm(forms: present, rows: sum)
+        var counted = CountedTerm(forms: present, rows: sum, word: term.word)
         if present.count > 1 {
             // Count with a query instead of summing, because one row often contains several forms.
             let key = PhraseQuery(groups: [present]).expression

@@ -27,6 +27,10 @@ extension StoreReader {
     }
 
     func rowNumbers(_ query: SearchQuery, now: String) throws(StoreError) -> [Int64] {
+        try matches(query, now: now).map(\.row)
+    }
+
+    func matches(_ query: SearchQuery, now: String) throws(StoreError) -> [ScoredMatch] {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireNamespace(query.namespace.map(storedSpelling), orBelow: query.reachesSubtree)
@@ -39,30 +43,40 @@ extension StoreReader {
             asAgent: viewingNamespace ?? query.asAgent.map(storedSpelling))
         wanted.reach = query.reachesSubtree ? .subtree : .exact
         wanted.namespaces = namespaces
-        parts.requireVisible(from: VisibilityScope(viewingNamespace: wanted.asAgent, namespaces: namespaces))
+        wanted.hidingFleet = hidingFleet
+        parts.requireVisible(from: visibilityScope(from: wanted.asAgent))
         parts.requireMetadata(query.filter)
         let match = fullTextQuery(query.text, join: .all)
-        return try bestMatches(match, parts, wanted: wanted, by: .search, now: now).map(\.row)
+        return try bestMatches(match, parts, wanted: wanted, by: .search, now: now)
+    }
+
+    /// Completes a query with what this reader may see, and returns the view in which to look for its candidates.
+    /// - Returns: also the texts that the caller must embed first.
+    func prepare(_ query: inout RecallQuery, now: String) throws(StoreError) -> (RecallView, wantedTexts: [String]) {
+        query.namespace = query.namespace.map(storedSpelling)
+        query.namespaces = namespaces
+        query.hidingFleet = hidingFleet
+        query.asAgent = viewingNamespace ?? query.asAgent.map(storedSpelling)
+        if query.ranking == .keyword { query.vector = nil }
+        let late = query.vector == nil ? LateVectors() : query.late
+        let (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
+        // If another shard has vectors, this one must use the same formula, or its scores would not be comparable.
+        if view.vectors == nil, basis?.isHybrid != true { query.vector = nil }
+        // The in-memory indexes know no metadata. Only the keyword search of `compat` does without them.
+        guard wantedTexts.isEmpty, query.filter != nil, query.ranking != .compat || query.vector != nil else {
+            return (view, wantedTexts)
+        }
+        return (try exactView(view, for: query, now: now), [])
     }
 
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.
     public func recall(_ query: RecallQuery, now: String) throws(StoreError) -> RecallResult {
         var query = query
-        query.namespace = query.namespace.map(storedSpelling)
-        query.namespaces = namespaces
-        query.asAgent = viewingNamespace ?? query.asAgent.map(storedSpelling)
-        if query.ranking == .keyword { query.vector = nil }
-        let late = query.vector == nil ? LateVectors() : query.late
-        var (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
-        if view.vectors == nil { query.vector = nil }
+        let (view, wantedTexts) = try prepare(&query, now: now)
         if !wantedTexts.isEmpty {
             var result = RecallResult(hits: [], tokensUsed: 0)
             result.wantedTexts = wantedTexts
             return result
-        }
-        // The in-memory indexes know no metadata. Only the keyword search of `compat` does without them.
-        if query.filter != nil, query.ranking != .compat || query.vector != nil {
-            view = try exactView(view, for: query, now: now)
         }
         var hits =
             if query.ranking == .compat {
@@ -72,9 +86,7 @@ extension StoreReader {
             } else {
                 try defaultHits(query, view, now: now)
             }
-        if query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace) {
-            hits = StoreReader.boosted(hits, from: namespace)
-        }
+        hits = StoreReader.boosted(hits, for: query)
         var successors = query.ranking == .compat ? [:] : try markSuperseded(&hits, query, now: now)
         if query.wantsPassages {
             let superseded = successors.keys.sorted()
@@ -112,7 +124,7 @@ extension StoreReader {
         for tag in query.tags {
             parts.requireTag(tag)
         }
-        parts.requireVisible(from: VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces))
+        parts.requireVisible(from: visibilityScope(from: query.asAgent))
         parts.requireMetadata(query.filter)
         return parts
     }
@@ -172,7 +184,9 @@ extension StoreReader {
     }
 
     /// `score / (1 + 0.3 d)` for a memory d levels above the queried namespace; equal scores keep their order.
-    private static func boosted(_ hits: [RecallHit], from namespace: String) -> [RecallHit] {
+    static func boosted(_ hits: [RecallHit], for query: RecallQuery) -> [RecallHit] {
+        guard query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace)
+        else { return hits }
         let depth = NamespacePath.depth(namespace)
         let scaled = hits.enumerated().map { position, hit -> (position: Int, hit: RecallHit) in
             let distance = max(0, depth - NamespacePath.depth(hit.memory.namespace))

@@ -26,6 +26,7 @@ extension StoreReader {
         var query = RecallQuery(context: "", namespace: namespace, limit: 1, asAgent: viewingNamespace)
         query.reach = .exact
         query.namespaces = namespaces
+        query.hidingFleet = hidingFleet
         let (view, wantedTexts) = try view(late, for: query, hasPassages: false, now: now)
         guard wantedTexts.isEmpty else { return NearestResult(wantedTexts: wantedTexts) }
         let filter = RowFilter(query, now: now, directory: view.directory)
@@ -93,7 +94,7 @@ extension StoreReader {
 ///
 /// If such vectors are needed, the store returns only `wantedTexts`, and the caller embeds those and repeats the query.
 /// This covers only a few rows: after an import, memories are found by full-text search until they are embedded.
-public struct LateVectors: Hashable, Sendable {
+public struct LateVectors: Hashable, Sendable, Codable {
     /// The tag of the model that produced these vectors and the query vector; nil for the store's first model.
     public var model: String?
     /// The vectors, keyed by the embedded text.
@@ -108,9 +109,9 @@ public struct LateVectors: Hashable, Sendable {
 }
 
 /// The result of `StoreReader.nearest`.
-public struct NearestResult: Hashable, Sendable {
+public struct NearestResult: Hashable, Sendable, Codable {
     /// The nearest memory and its cosine similarity.
-    public struct Found: Hashable, Sendable {
+    public struct Found: Hashable, Sendable, Codable {
         public var memory: Memory
         public var cosine: Double
         /// The number of rows with a vector that passed the filter.

@@ -10,6 +10,9 @@ struct CountedTerm {
     /// reading the texts. Otherwise the full-text index has them.
     var matches: [Match] = []
     var averageLength = 1.0
+    /// The word of the query, and for a restricted API key the rows with it that the key may read.
+    var word = ""
+    var readableRows: Int?
 
     struct Match {
         var row: Int64
@@ -30,9 +33,9 @@ extension [CountedTerm] {
 extension RecallTerms {
     /// Returns the counted terms, followed by the parts of the compounds that occur nowhere.
     /// - Parameter count: counts several terms at once. It is called at most twice.
-    func counted(
-        _ segmenter: TextSegmenter?, by count: ([Term]) throws(StoreError) -> [CountedTerm]
-    ) throws(StoreError) -> [CountedTerm] {
+    func counted<Failure>(
+        _ segmenter: TextSegmenter?, by count: ([Term]) throws(Failure) -> [CountedTerm]
+    ) throws(Failure) -> [CountedTerm] {
         var counted = try count(terms)
         var known = Set(terms.flatMap { $0.forms + [$0.word] })
         var parts: [(compound: Int, term: Term)] = []
@@ -59,6 +62,20 @@ struct WordScores {
     var allTermsScore = 0.0
 }
 
+extension WordScores {
+    /// Scores the rows in the terms' `matches`.
+    init(of counted: [CountedTerm]) {
+        self.init(allTermsScore: counted.allTermsScore)
+        for term in counted {
+            for match in term.matches {
+                let damping = WordRank.damping(length: match.length, average: term.averageLength)
+                ranks[match.row, default: 0] += WordRank.rank(
+                    weight: term.weight, occurrences: match.occurrences, damping: damping)
+            }
+        }
+    }
+}
+
 /// Converts a BM25 score and a cosine similarity to two parts whose sum is a score from 0 to 1.
 struct ScoreBlend {
     private typealias Weights = StoreReader.Weights
@@ -68,10 +85,11 @@ struct ScoreBlend {
     /// The weight of the cosine similarity. The lexical score gets the remainder.
     var semanticWeight: Double
 
-    init(_ words: WordScores, hasVector: Bool, isNonEnglish: Bool) {
+    init(_ words: WordScores, hasVector: Bool, isNonEnglish: Bool, basis: RankingBasis? = nil) {
         // Without a vector, even the commonest words are the only evidence.
         let least = hasVector ? Weights.rankMin : Weights.commonWord
-        fullRank = max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.allTermsScore, least)
+        fullRank = max(
+            words.ranks.values.max() ?? 0, basis?.bestRank ?? 0, Weights.goodMatch * words.allTermsScore, least)
         semanticWeight = !hasVector ? 0 : isNonEnglish ? Weights.semanticForNonEnglish : Weights.semantic
     }
 

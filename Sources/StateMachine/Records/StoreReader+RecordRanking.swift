@@ -1,17 +1,19 @@
 /// A query that ranks records by their texts.
-public struct TextQuery: Sendable {
+public struct TextQuery: Sendable, Codable {
     public var text: String
     /// The unit-length embedding of `text` by the model in `late`, or nil to rank by words only.
     public var vector: [Float]?
     /// Whether that model supports languages other than English.
     public var isMultilingual = false
     public var late = LateVectors()
+    /// What the ranking must know about the selected records on other shards, or nil.
+    public var basis: RankingBasis?
 
     public init(_ text: String) { self.text = text }
 }
 
 /// How the records of a read were ranked.
-public struct RankingReport: Sendable {
+public struct RankingReport: Sendable, Codable {
     /// Whether vectors contributed to the scores.
     public var isHybrid = false
     /// The number of records that were scored by words only, although the query has a vector.
@@ -54,8 +56,8 @@ extension StoreReader {
             report = RankingReport(isHybrid: true, pendingCount: cosines.count { $0 == nil })
         }
         let foreign = query.isMultilingual ? NonEnglishQuery.contentWords(of: query.text) : nil
-        let words = try wordScores(of: versions, for: foreign ?? query.text)
-        let blend = ScoreBlend(words, hasVector: report.isHybrid, isNonEnglish: foreign != nil)
+        let words = WordScores(of: try counted(foreign ?? query.text, in: versions, basis: query.basis))
+        let blend = ScoreBlend(words, hasVector: report.isHybrid, isNonEnglish: foreign != nil, basis: query.basis)
         let records = zip(versions, cosines).map { version, found in
             let cosine = Double(found ?? 0)
             let score = blend.words(rank: words.ranks[version]) + blend.meaning(cosine: cosine)
@@ -65,7 +67,7 @@ extension StoreReader {
     }
 
     /// - Returns: the newest first.
-    private func versionsWithText(in ranges: [RecordRange], at now: Int64) throws(StoreError) -> [Int64] {
+    func versionsWithText(in ranges: [RecordRange], at now: Int64) throws(StoreError) -> [Int64] {
         let sql = """
             SELECT r.version FROM record_spaces s CROSS JOIN records r INDEXED BY records_text ON r.space = s.id
             WHERE r.text_bytes IS NOT NULL AND \(RecordRange.conditionSQL) AND \(StoredRecord.isLiveSQL)
@@ -88,19 +90,11 @@ extension StoreReader {
         }
     }
 
-    private func wordScores(of versions: [Int64], for query: String) throws(StoreError) -> WordScores {
-        let counted = try RecallTerms(query, database.segmenter).counted(database.segmenter) {
-            terms throws(StoreError) in try count(terms, in: versions)
+    func counted(_ query: String, in versions: [Int64], basis: RankingBasis?) throws(StoreError) -> [CountedTerm] {
+        try RecallTerms(query, database.segmenter).counted(database.segmenter) { terms throws(StoreError) in
+            let counted = try count(terms, in: versions)
+            return basis.map { zip(terms, counted).map($0.counts.weighing) } ?? counted
         }
-        var scores = WordScores(allTermsScore: counted.allTermsScore)
-        for term in counted {
-            for match in term.matches {
-                let damping = WordRank.damping(length: match.length, average: term.averageLength)
-                scores.ranks[match.row, default: 0] += WordRank.rank(
-                    weight: term.weight, occurrences: match.occurrences, damping: damping)
-            }
-        }
-        return scores
     }
 
     /// Reads each text once, and notes which of the terms it contains.
@@ -127,7 +121,7 @@ extension StoreReader {
             CountedTerm(
                 forms: matches.isEmpty ? [] : term.forms, rows: matches.count,
                 weight: Self.weight(ofWordIn: matches.count, of: versions.count), matches: matches,
-                averageLength: Double(totalLength) / Double(max(1, versions.count)))
+                averageLength: Double(totalLength) / Double(max(1, versions.count)), word: term.word)
         }
     }
 }

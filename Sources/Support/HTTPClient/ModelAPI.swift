@@ -63,18 +63,18 @@ package struct ModelAPIURL: Hashable, Sendable, CustomStringConvertible {
 
     /// Returns the request that posts JSON to an operation, such as `embeddings`.
     package func request(_ operation: String, key: ModelAPIKey?, body: [UInt8]) -> HTTPRequest {
-        let authorization = key.map { [("Authorization", "Bearer " + $0.secret)] } ?? []
+        let authorization = key.map { [("Authorization", $0.authorization)] } ?? []
         return HTTPRequest(
             method: "POST", target: path + "/" + operation, host: endpoint.hostHeader,
             headers: [("Content-Type", "application/json")] + authorization, body: body)
     }
 }
 
-/// The key of a model's API.
+/// The key of a model's API, or of a shared index.
 package struct ModelAPIKey: Sendable, CustomStringConvertible {
     private static let bytesMax = 8_192
 
-    fileprivate let secret: String
+    private let secret: String
 
     /// Reads the key from the environment variable, or else from the file that `VARIABLE_FILE` names.
     /// - Returns: nil if neither variable is set.
@@ -95,6 +95,8 @@ package struct ModelAPIKey: Sendable, CustomStringConvertible {
     }
 
     package var description: String { "[key]" }
+    /// The value of the header `Authorization`.
+    package var authorization: String { "Bearer " + secret }
 
     /// Replaces each word that contains the key's beginning or end. Servers quote a wrong key, whole or abbreviated.
     package func redacting(_ text: String) -> String {

@@ -48,6 +48,7 @@ enum SearchRoutes {
         recallQuery.filter = try query.filter()
         recallQuery.wantsPassages = try query.bool("snippet") ?? false
         recallQuery.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
+        recallQuery.mayUseSharedIndex = try query.bool("all_shards") != true
         if try query.bool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
             recallQuery, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"),
@@ -74,6 +75,7 @@ enum SearchRoutes {
         recallQuery.filter = try fields.filter()
         recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false
         recallQuery.utcOffsetMinutes = try fields.optionalInteger32("utc_offset_minutes") ?? 0
+        recallQuery.mayUseSharedIndex = try fields.optionalBool("all_shards") != true
         if try fields.optionalBool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
             recallQuery, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
@@ -99,6 +101,7 @@ enum SearchRoutes {
             "tokens_used": .count(found.value.tokensUsed),
         ]
         fields = fields.adding("hint", call.operations.hint(for: recallQuery, found.value).map(JSONValue.string))
+        fields = fields.adding("shards_skipped", found.value.skippedShardCount.map { .count($0) })
         if recallQuery.filter != nil { fields = fields.adding("filtered", true) }
         if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
         let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.estimatedBytes }) { writer in

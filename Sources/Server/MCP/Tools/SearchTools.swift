@@ -41,9 +41,7 @@ enum SearchTools {
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
             reranks: call.arguments["rerank"]?.boolValue, call.claimant
         ).value
-        let standards = try await call.operations.startSession(
-            namespace: query.namespace, limit: 0, call.caller.afterBarrier
-        ).value.standards
+        let standards = try await call.operations.standards(afterRecallIn: query.namespace, call.caller)
         let hits = found.hits.filter { hit in !standards.contains { $0.id == hit.memory.id } }
         let rows = hits.map {
             scored($0.memory, $0.score).adding("explain", call.flag("explain") ? found.explanation(of: $0) : nil)
@@ -55,6 +53,7 @@ enum SearchTools {
         }
         return ranked(rows, mode: found.mode, standards)
             .adding("reranked", call.flag("explain") ? found.rerankedCount.map { .count($0) } : nil)
+            .adding("shards_skipped", found.skippedShardCount.map { .count($0) })
             .adding("tokens_used", .count(found.tokensUsed))
             .adding("hint", call.operations.hint(for: query, found).map(JSONValue.string))
             .adding("budget_tokens", query.budgetTokens.map { .count($0) })

@@ -18,6 +18,10 @@ extension MemoryOperations {
                 found.oversizedCount == 1 ? "1 matching memory is" : "\(found.oversizedCount) matching memories are"
             return "\(subject) larger than the whole token budget and left out; raise the budget to see more"
         }
+        if found.hits.isEmpty, let skipped = found.skippedShardCount {
+            return "the shared index ruled out \(skipped) of the shards, and may lack the last seconds' writes; "
+                + "name a namespace to ask its shard"
+        }
         return Self.hint(countBelow: found.countBelow)
             ?? (found.hits.isEmpty && query.ranking == .default ? modelHint : nil)
     }
@@ -33,6 +37,8 @@ extension MemoryOperations {
     /// Probes one row and the full-text index. The cost does not depend on the size of the store, so the probe runs on
     /// the calling thread if possible, instead of queueing behind other reads.
     public func isHealthy(_ caller: Caller) async -> Bool {
+        // A restored shard refuses all reads, but must stay reachable until it has been taken in.
+        if let fleet = service.fleet(), !isListed(in: fleet) { return true }
         // The node performs this read on its own behalf, so the caller needs no key.
         var node = caller
         node.identity = .shared
@@ -64,7 +70,9 @@ extension MemoryOperations {
     public func status(_ caller: Caller) async -> NodeStatus { await service.status() }
 
     /// Returns the Raft and storage metrics in Prometheus text format.
-    public func metricsText(_ caller: Caller) async -> String { await service.metricsText() + externalModelMetrics() }
+    public func metricsText(_ caller: Caller) async -> String {
+        await service.metricsText() + externalModelMetrics() + router.metricsText
+    }
 
     // MARK: Digests, for comparing replicas without exposing their content
 

@@ -27,6 +27,9 @@ public struct RecallResponse: Sendable {
     public var isHybrid: Bool
     /// The number of candidates that the reranker scored, or nil if it was not used.
     public var rerankedCount: Int?
+    /// The number of shards in reach that were not asked, because the shared index knows of no good match in them.
+    /// Nil if all were asked.
+    public var skippedShardCount: Int?
     /// Reranking details by memory id. Empty if the reranker was not used.
     public var reranked: [String: Reranked] = [:]
 
@@ -99,11 +102,6 @@ public struct RecallResponse: Sendable {
     /// The logit that earns no boost. The model gives slightly more than this to a text unrelated to the query.
     private static let logitMin = -12.0
     private static let boostPerLogit = 0.05
-}
-
-extension RecallHit.Parts {
-    /// The score before the nearness factor and rounding are applied.
-    fileprivate var sum: Double { words + meaning + neighbours + (time ?? 0) + standing }
 }
 
 extension MemoryOperations {

@@ -26,15 +26,17 @@ extension MemoryOperations {
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
-        return try await pagedQuery("list", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
-            var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
-            if counts { page?.total = try reader.count(query, now: now.text, limit: PageLimits.totalMax + 1) }
-            let isFirst = query.offset == 0 && query.after == nil && query.afterTime == nil
-            if page?.count == 0, query.limit > 0, isFirst, !query.reachesSubtree {
-                page?.hint = Self.hint(countBelow: try reader.count(below: query.namespace, now: now.text))
+        let own = try await alone(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
+            [query] (caller) throws(OperationError) in
+            try await pagedQuery("list", caller, limit: query.limit) { (reader, now) throws(StoreError) in
+                var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
+                if counts { page?.total = try reader.count(query, now: now.text, limit: PageLimits.totalMax + 1) }
+                if page?.count == 0 { page?.hint = try reader.hint(forEmpty: query, now: now.text) }
+                return page
             }
-            return page
         }
+        if let own { return own }
+        return try await gatherList(query, counts: counts, caller)
     }
 
     /// Returns one page of the memories that contain all words of the query.
@@ -46,14 +48,19 @@ extension MemoryOperations {
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
-        return try await pagedQuery("search", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
-            var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
-            if page?.count == 0, query.limit > 0, !query.reachesSubtree {
-                let count = try reader.count(below: query.namespace, asAgent: query.asAgent, now: now.text)
-                page?.hint = Self.hint(countBelow: count)
+        let own = try await alone(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
+            [query] (caller) throws(OperationError) in
+            try await pagedQuery("search", caller, limit: query.limit) { (reader, now) throws(StoreError) in
+                var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
+                if page?.count == 0, query.limit > 0, !query.reachesSubtree {
+                    let count = try reader.count(below: query.namespace, asAgent: query.asAgent, now: now.text)
+                    page?.hint = Self.hint(countBelow: count)
+                }
+                return page
             }
-            return page
         }
+        if let own { return own }
+        return try await gatherSearch(query, caller)
     }
 
     /// Tells a caller with an empty result that there are memories below its namespace. Nil if there are none.
@@ -99,23 +106,41 @@ extension MemoryOperations {
             wide.isForReranking = true
             wide.wantsPassages = true
         }
-        let found = try await withModel { (embedding) throws(OperationError) in
+        let (found, skipped) = try await withModel { (embedding) throws(OperationError) in
             try await candidates(wide, recentContext: recentContext, by: embedding, caller)
         }
         var result = RecallResponse(found.value)
         if let reranker { result = try await rerank(found.value, for: query, by: reranker, caller) }
+        if skipped > 0 { result.skippedShardCount = skipped }
         // Recalling a message marks it as read, so only its recipient's recall may count as an access.
         let inbox = caller.viewing(from: requested.asAgent).ownInbox(naming: requested.namespace)
         // A superseded memory is not accessed, or it could be promoted and outlive its correction.
         let used = result.hits.filter { $0.supersededBy == nil }.map(\.memory)
             .filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
-        if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id), by: recallCaller(caller)) }
+        if touches, !used.isEmpty { touch(used, caller) }
         return found.with(result)
     }
 
+    /// - Returns: Also the number of shards that the shared index ruled out.
     private func candidates(
         _ requested: RecallQuery, recentContext: String?, by embedding: EmbeddingService?, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<RecallResult> {
+    ) async throws(OperationError) -> (found: Stamped<RecallResult>, skipped: Int) {
+        let own = try await alone(within: ShardReach(requested), caller) { (caller) throws(OperationError) in
+            let query = try await embedded(requested, recentContext: recentContext, by: embedding)
+            return try await semanticQuery("recall", by: embedding, caller) { (reader, late, now) throws(StoreError) in
+                var query = query
+                query.late = late
+                return try reader.recall(query, now: now.text)
+            }
+        }
+        if let own { return (own, 0) }
+        let query = try await embedded(requested, recentContext: recentContext, by: embedding)
+        return try await gatherRecall(query, by: embedding, caller)
+    }
+
+    private func embedded(
+        _ requested: RecallQuery, recentContext: String?, by embedding: EmbeddingService?
+    ) async throws(OperationError) -> RecallQuery {
         var query = requested
         query.isMultilingual = embedding?.model.tag.contains("multilingual") ?? false
         query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
@@ -126,12 +151,7 @@ extension MemoryOperations {
             let reason = embedding?.unavailability ?? "no embedder is loaded"
             throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
         }
-        return try await semanticQuery("recall", by: embedding, caller) {
-            [query] (reader, late, now) throws(StoreError) in
-            var query = query
-            query.late = late
-            return try reader.recall(query, now: now.text)
-        }
+        return query
     }
 
     /// Returns the normalized weighted sum of two unit vectors. The weights differ, so the sum is never zero.
@@ -165,6 +185,21 @@ extension MemoryOperations {
     private func nearest(
         to text: String, in namespace: String?, by embedding: EmbeddingService?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NearestResult> {
+        let own = try await alone(within: ShardReach(namespace, orBelow: false), caller) {
+            (caller) throws(OperationError) in
+            let vector = try await self.vector(ofMemory: text, by: embedding)
+            return try await semanticQuery("check_duplicate", by: embedding, caller) {
+                (reader, late, now) throws(StoreError) in
+                try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
+            }
+        }
+        if let own { return own }
+        let vector = QueryVector(try await self.vector(ofMemory: text, by: embedding), by: embedding)
+        return try await gatherNearest(to: vector, in: namespace, caller)
+    }
+
+    private func vector(ofMemory text: String, by embedding: EmbeddingService?) async throws(OperationError) -> [Float]
+    {
         guard let embedding else {
             throw OperationError(
                 .noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"), cause: .embedderNotLoaded)
@@ -173,14 +208,24 @@ extension MemoryOperations {
             let reason = embedding.unavailability
             throw OperationError(.noEmbedder("memory_check_duplicate: embedder failed to encode input: \(reason)"))
         }
-        return try await semanticQuery("check_duplicate", by: embedding, caller) {
-            (reader, late, now) throws(StoreError) in
-            try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
-        }
+        return vector
     }
 
     /// Returns the store's statistics as of the current time.
     public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {
-        try await query("stats", caller) { (reader, now) throws(StoreError) in try reader.stats(now: now.text) }
+        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+            try await query("stats", caller) { (reader, now) throws(StoreError) in try reader.stats(now: now.text) }
+        }
+        if let own { return own }
+        return try await merge(gather(StatsCall(), within: .subtree(nil), caller), StoreStats.init(adding:))
+    }
+}
+
+extension StoreReader {
+    /// Returns the hint for a list that found nothing, if this is its first page.
+    func hint(forEmpty query: ListQuery, now: String) throws(StoreError) -> String? {
+        let isFirst = query.offset == 0 && query.after == nil && query.afterTime == nil
+        guard query.limit > 0, isFirst, !query.reachesSubtree else { return nil }
+        return MemoryOperations.hint(countBelow: try count(below: query.namespace, now: now))
     }
 }

@@ -119,12 +119,20 @@ extension StoreReader {
     private func days(
         of event: String, for query: RecallQuery, _ view: RecallView, _ filter: RowFilter
     ) throws(StoreError) -> ClosedRange<Int>? {
-        let words = try wordScores(
+        if let basis { return basis.eventDays }
+        return Self.days(ofEvent: try mentions(of: event, view, filter)) { view.day(of: $0, for: query) }
+    }
+
+    func mentions(of event: String, _ view: RecallView, _ filter: RowFilter) throws(StoreError) -> WordScores {
+        try wordScores(
             RecallQuery(context: event, limit: 1), view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true,
             near: [])
+    }
+
+    static func days(ofEvent words: WordScores, dayOfRow: (Int64) -> Int?) -> ClosedRange<Int>? {
         let best = words.ranks.values.max() ?? 0
         let least = max(TimeBounds.eventRankShare * best, Weights.goodMatch * words.allTermsScore, Weights.rankMin)
-        let days = words.ranks.filter { $0.value >= least }.compactMap { view.day(of: $0.key, for: query) }
+        let days = words.ranks.filter { $0.value >= least }.compactMap { dayOfRow($0.key) }
         guard let first = days.min(), let last = days.max(), days.count <= TimeBounds.eventRows,
             last - first <= TimeBounds.eventDays
         else { return nil }
@@ -134,7 +142,7 @@ extension StoreReader {
 
 extension RecallView {
     /// Returns the row's local creation day in days since 1970, or nil if `created_at` is not a timestamp.
-    fileprivate func day(of row: Int64, for query: RecallQuery) -> Int? {
+    func day(of row: Int64, for query: RecallQuery) -> Int? {
         guard let created = directory.packed(row)?.created, created != RowDirectory.unknown else { return nil }
         return SortableTime.day(of: created, utcOffsetMinutes: query.utcOffsetMinutes)
     }
