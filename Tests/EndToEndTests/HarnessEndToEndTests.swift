@@ -13,7 +13,7 @@ import Testing
         var options = RunOptions(
             workload: workload, faults: faults, seed: 7, directory: directory.path, executable: RealCluster.executable,
             libraries: "")
-        options.nodes = 3
+        options.nodes = workload == "fleet" ? 1 : 3
         options.seconds = 6
         options.rate = 60
         options.clients = 6
@@ -37,6 +37,17 @@ import Testing
         }
         #expect(result.faults.values.allSatisfy { $0.proven > 0 } && result.faults.count == 2)
         #expect(result.acknowledged > 50)
+    }
+
+    @Test(.timeLimit(.minutes(3)))
+    func `three shards keep their guarantees while subtrees move and the root is killed`() async throws {
+        let result = try await run("fleet", ["root-down"])
+        for judgement in result.judgements {
+            #expect(judgement.violations.isEmpty, "\(judgement.name): \(judgement.violations.map(\.text))")
+        }
+        // On a slow machine, a run this short may not reach every kind of operation.
+        let decided = result.judgements.filter { $0.validity == .valid }.map(\.name)
+        #expect(Set(decided).isSuperset(of: ["ownership", "faults", "promises"]))
     }
 
     @Test(.timeLimit(.minutes(3)))

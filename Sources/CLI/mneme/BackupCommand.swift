@@ -177,7 +177,7 @@ extension BackupManifest {
 extension ProgressLine {
     /// Runs `work`, then removes the progress line. Ctrl-C runs `cleanUp` and exits immediately, because the work may
     /// be blocked on a pipe, an unresponsive node or SQLite.
-    fileprivate func showing<Value: Sendable>(
+    func showing<Value: Sendable>(
         onSignal cleanUp: @escaping @Sendable () -> Void, _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         defer { finish() }

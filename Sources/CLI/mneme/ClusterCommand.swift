@@ -36,14 +36,10 @@ struct ClusterUpCommand: AsyncParsableCommand {
     var directory = "./mneme-cluster"
     @Option(name: .long, help: "HTTP port of node 1.")
     var basePort = 9077
-    @Flag(help: "Use TLS between nodes and for clients, creating any missing certificates.")
-    var tls = false
-    @Option(help: "Directory made by `mneme certs create`; implies --tls. (default: ./mneme-certs)")
-    var certs: String?
+    @OptionGroup var tls: LocalTLSFlags
 
     func validate() throws {
         guard nodes == 3 || nodes == 5 else { throw ValidationError("--nodes must be 3 or 5 (got \(nodes))") }
-        guard certs != "" else { throw ValidationError("--certs must name a directory") }
         let portMax = 65_535 - ClusterLayout.raftPortOffset - nodes + 1
         guard (1...portMax).contains(basePort) else {
             throw ValidationError("--base-port must be 1 to \(portMax) (got \(basePort))")
@@ -52,10 +48,25 @@ struct ClusterUpCommand: AsyncParsableCommand {
 
     func run() async throws {
         var options = ClusterUp.Options(nodes: nodes, directory: directory, basePort: basePort)
-        options.certificates = certs ?? (tls ? CertificateFolder.pathDefault : nil)
+        options.certificates = tls.certificates
         let up = try ClusterUp(options: options)
         let code = await up.run()
         if code != ExitStatus.success { throw ExitCode(code) }
+    }
+}
+
+/// The TLS flags of `cluster up` and `fleet up`.
+struct LocalTLSFlags: ParsableArguments {
+    @Flag(help: "Use TLS between nodes and for clients, creating any missing certificates.")
+    var tls = false
+    @Option(help: "Directory made by `mneme certs create`; implies --tls. (default: ./mneme-certs)")
+    var certs: String?
+
+    /// The certificate directory, or nil without TLS.
+    var certificates: String? { certs ?? (tls ? CertificateFolder.pathDefault : nil) }
+
+    func validate() throws {
+        guard certs != "" else { throw ValidationError("--certs must name a directory") }
     }
 }
 

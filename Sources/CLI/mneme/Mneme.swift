@@ -58,14 +58,14 @@ struct Mneme: AsyncParsableCommand {
             CommandGroup(
                 name: "Server",
                 subcommands: [
-                    ServeCommand.self, ClusterCommand.self, BackupCommand.self, RestoreSubcommand.self,
-                    RecoverCommand.self, LogSubcommand.self,
+                    ServeCommand.self, ClusterCommand.self, FleetCommands.self, BackupCommand.self,
+                    RestoreSubcommand.self, RecoverCommand.self, LogSubcommand.self,
                 ]),
             CommandGroup(
                 name: "Access control",
                 subcommands: [
                     KeysCommand.self, CertsCommand.self, Shared.Agents.self, Shared.Pending.self, AuditCommand.self,
-                    SignersCommand.self, VerifyCommand.self,
+                    SubtreesCommand.self, SignersCommand.self, VerifyCommand.self,
                 ]),
             CommandGroup(
                 name: "Developer",

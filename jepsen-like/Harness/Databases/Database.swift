@@ -58,6 +58,8 @@ public protocol Database: Sendable {
     /// The initial members, followed by the nodes that may join later.
     var nodes: [NodeProcess] { get }
     var initialMemberCount: Int { get }
+    /// The indices of the nodes of each Raft group. Only a fleet has more than one.
+    var shards: [Range<Int>] { get }
     /// The proxy that injects faults into messages between nodes, if the run uses one.
     var proxy: FaultProxy? { get }
 
@@ -72,6 +74,7 @@ public protocol Database: Sendable {
 }
 
 extension Database {
+    public var shards: [Range<Int>] { [nodes.indices] }
     public func name(of nodeIndex: Int) -> String { nodes[nodeIndex].name }
 
     /// Kills all nodes and stops the proxy.
@@ -80,12 +83,14 @@ extension Database {
         // A process that survives SIGKILL for ten seconds is left to the cleanup guardian.
         for node in nodes { _ = try? await node.kill() }
         await proxy?.stop()
+        await (self as? MnemeDatabase)?.shardLinks?.proxy.stop()
     }
 
     /// Returns the index of the node that claims leadership in the highest term.
-    public func leader() async -> Int? {
+    /// - Parameter shard: The nodes to consider, or nil for all.
+    public func leader(of shard: Range<Int>? = nil) async -> Int? {
         let found = await statuses()
-        return found.indices.filter { found[$0]?.isLeader == true }
+        return (shard ?? found.indices).filter { found[$0]?.isLeader == true }
             .max { (found[$0]?.term ?? 0) < (found[$1]?.term ?? 0) }
     }
 
@@ -97,6 +102,11 @@ extension Database {
             for await (nodeIndex, nodeStatus) in group { found[nodeIndex] = nodeStatus }
             return found
         }
+    }
+
+    /// Waits until the initial members of every shard have settled.
+    func waitUntilAllSettled(within limit: Duration) async throws(HarnessError) {
+        for shard in shards { try await waitUntilSettled(shard.filter { $0 < initialMemberCount }, within: limit) }
     }
 
     /// Waits until the given nodes respond, one of them is the leader, and all have applied the leader's commit index.

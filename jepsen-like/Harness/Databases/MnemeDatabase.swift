@@ -5,14 +5,18 @@ import JSON
 import Posix
 import Synchronization
 
-/// Runs a Mneme cluster of real `mneme serve` processes that reach each other through the fault proxy.
+/// Runs a Mneme cluster, or a fleet of them, of real `mneme serve` processes that reach each other through the fault
+/// proxy.
 ///
 /// The harness talks to the nodes only through their public API.
 public final class MnemeDatabase: Database {
     /// The configuration of the cluster and its nodes.
     public struct Options: Sendable {
         public var executable: String
+        /// The size of the cluster, or of each shard.
         public var initialMemberCount = 5
+        /// The number of clusters. More than one cannot be combined with joiners, TLS or network namespaces.
+        public var shardCount = 1
         /// The number of extra nodes that can join the cluster later.
         public var joinerCount = 0
         public var directory: String
@@ -52,7 +56,10 @@ public final class MnemeDatabase: Database {
     public let name = "mneme"
     public let nodes: [NodeProcess]
     public let initialMemberCount: Int
+    public let shards: [Range<Int>]
     public let proxy: FaultProxy?
+    /// The connections between shards, or nil for a single cluster.
+    let shardLinks: ShardLinks?
     public let options: Options
     /// Unique per run, because a port may recently have belonged to another cluster's node whose peers still connect to
     /// it.
@@ -75,8 +82,10 @@ public final class MnemeDatabase: Database {
     public init(_ options: Options, guardian: CleanupGuardian) async throws(HarnessError) {
         self.options = options
         self.guardian = guardian
-        let count = options.initialMemberCount + options.joinerCount
-        initialMemberCount = options.initialMemberCount
+        let shardSize = options.initialMemberCount + options.joinerCount
+        let count = options.shardCount * shardSize
+        initialMemberCount = options.shardCount * options.initialMemberCount
+        shards = (0..<options.shardCount).map { $0 * shardSize..<($0 + 1) * shardSize }
         nodes = (0..<count).map { NodeProcess(name: "n\($0 + 1)", logPath: "\(options.directory)/n\($0 + 1).log") }
         var pairPorts: [Int] = []
         if options.namespaces == nil {
@@ -87,7 +96,8 @@ public final class MnemeDatabase: Database {
             proxyPorts = Array(ports[2 * count..<3 * count])
             pairPorts = Array(ports[(3 * count)...])
             let nodesByPort = Dictionary(uniqueKeysWithValues: proxyPorts.enumerated().map { ($1, $0) })
-            proxy = FaultProxy(dialect: options.usesTLS ? .tls : .mneme(nodesByPort: nodesByPort), seed: options.seed)
+            let dialect: PeerDialect = options.usesTLS ? .tls : .mneme(nodesByPort: nodesByPort)
+            proxy = FaultProxy(dialect: dialect, seed: options.seed, clusterSize: shardSize)
         } else {
             httpPorts = Array(repeating: 9077, count: count)
             raftPorts = Array(repeating: 9177, count: count)
@@ -106,6 +116,9 @@ public final class MnemeDatabase: Database {
                     target: Endpoint(host: "127.0.0.1", port: raftPorts[nodeIndex]))
             }
         }
+        let taken = Set(httpPorts + raftPorts)
+        shardLinks =
+            options.shardCount > 1 ? try await ShardLinks(to: connections.map(\.endpoint), avoiding: taken) : nil
     }
 
     public func endpoint(of nodeIndex: Int) -> Endpoint { connections[nodeIndex].endpoint }
@@ -128,9 +141,11 @@ public final class MnemeDatabase: Database {
             guard nodeIndex < initialMemberCount else {
                 throw HarnessError("\(name(of: nodeIndex)) has not joined the cluster yet")
             }
-            arguments += ["--node-id", "\(nodeIndex + 1)", "--cluster-id", clusterName]
-            for founder in 0..<initialMemberCount {
-                arguments += ["--peer", "\(founder + 1)=\(peerAddress(of: founder))"]
+            let (shard, position) = nodeIndex.quotientAndRemainder(dividingBy: options.initialMemberCount)
+            let cluster = shard == 0 ? clusterName : "\(clusterName)-\(shard + 1)"
+            arguments += ["--node-id", "\(position + 1)", "--cluster-id", cluster]
+            for (id, founder) in zip(1..., shards[shard].prefix(options.initialMemberCount)) {
+                arguments += ["--peer", "\(id)=\(peerAddress(of: founder))"]
             }
         }
         try await launch(nodeIndex, arguments, dyingAt: failpoint)
@@ -157,10 +172,11 @@ public final class MnemeDatabase: Database {
 
     private func commonArguments(_ nodeIndex: Int) -> [String] {
         let secured: [String] = tls?.arguments(of: nodeIndex, knownPorts: proxyPorts) ?? []
+        let advertised: [String] = shardLinks.map { ["--advertise-url", $0.addresses[nodeIndex]] } ?? []
         return [
             "serve", "--data-dir", dataDirectory(of: nodeIndex), "--host", endpoint(of: nodeIndex).host, "--port",
             "\(httpPorts[nodeIndex])", "--raft-port", "\(raftPorts[nodeIndex])", "--exit-with-parent",
-        ] + secured + options.serveArguments
+        ] + secured + advertised + options.serveArguments
     }
 
     private func launch(
@@ -191,7 +207,8 @@ public final class MnemeDatabase: Database {
 
     public func status(of nodeIndex: Int) async -> ReplicaStatus? {
         let request = ClientRequest(method: "GET", target: "/cluster/v1/status")
-        guard let body = await json(request, nodeIndex) else { return nil }
+        // A node that cannot confirm its readiness responds after 0.8 s, and another poll may be ahead of this one.
+        guard let body = await json(request, nodeIndex, within: .seconds(2)) else { return nil }
         let number = { (key: String) in UInt64(body[key]?.integerValue ?? 0) }
         let role = body["role"]?.stringValue ?? "unknown"
         return ReplicaStatus(

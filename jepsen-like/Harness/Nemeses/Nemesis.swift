@@ -42,6 +42,7 @@ extension Nemesis {
     func needsMneme(_ bed: TestBed) -> String? {
         bed.mneme == nil ? "\(bed.database.name) does not support this operation" : nil
     }
+    func needsFleet(_ bed: TestBed) -> String? { bed.database.shards.count > 1 ? nil : "needs the workload 'fleet'" }
     /// Returns a skip reason unless the run has the proxy, which is needed to drop or delay single messages in one
     /// direction.
     func needsProxy(_ bed: TestBed) -> String? {
@@ -68,7 +69,7 @@ public enum Nemeses {
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
         CrowdedDiskNemesis(),
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
-        StoreKillNemesis(), LegacyPeerFaultNemesis.errors, LegacyPeerFaultNemesis.rejections,
+        StoreKillNemesis(), LegacyPeerFaultNemesis.errors, LegacyPeerFaultNemesis.rejections, ShardCutNemesis(),
     ]
     /// Nemeses that each set up one specific situation, which random faults rarely produce.
     private static let directed: [any Nemesis] = [
@@ -77,7 +78,7 @@ public enum Nemeses {
         ClockNemesis(targetsLeader: true), LastCopiesNemesis(),
         LastCopiesNemesis(.stall), LastCopiesNemesis(.syncError), LastCopiesNemesis(.full),
         LastCopiesNemesis(.damage), LastCopiesNemesis(.newFile),
-        StrangerNemesis(), SilentLogNemesis(),
+        StrangerNemesis(), SilentLogNemesis(), RootDownNemesis(),
     ]
 
     /// Returns whether the fault uses the preload libraries. `install-cut` also works without them, but then does not
@@ -92,6 +93,11 @@ public enum Nemeses {
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
         "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
+    ]
+
+    /// The faults that make no assumption about the number of Raft groups.
+    static let inFleets = [
+        "kill", "pause", "partition", "isolate", "slow", "power", "blackout", "disk-stall", "shard-cut", "root-down",
     ]
 
     /// Looks up a nemesis by its fault name, and throws an error that lists the valid names if there is none.

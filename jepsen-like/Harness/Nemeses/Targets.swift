@@ -7,9 +7,11 @@ enum Targets {
         bed.database.nodes.indices.filter { bed.database.nodes[$0].isRunning && !bed.database.nodes[$0].isPaused }
     }
 
-    /// Picks the leader with probability 2/5, and otherwise a random running node.
+    /// Picks a leader with probability 2/5, and otherwise a random running node.
     static func one(_ bed: TestBed, _ rng: inout SeededRNG) async -> Int? {
-        if rng.chance(2, of: 5), let leader = await bed.database.leader() { return leader }
+        if rng.chance(2, of: 5), let leader = await bed.database.leader(of: rng.pick(bed.database.shards)) {
+            return leader
+        }
         let running = running(bed)
         return running.isEmpty ? nil : rng.pick(running)
     }

@@ -12,13 +12,16 @@ public final class FaultProxy: Sendable {
     private let core: NIOLoopBoundBox<ProxyCore>
     let eventLoop: any EventLoop
 
-    /// - Parameter seed: The seed for the random choice of which messages are affected.
-    public init(dialect: PeerDialect, seed: UInt64) {
+    /// - Parameters:
+    ///   - seed: The seed for the random choice of which messages are affected.
+    ///   - clusterSize: How many consecutive nodes form one Raft group, with terms of its own.
+    public init(dialect: PeerDialect, seed: UInt64, clusterSize: Int = .max) {
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = group.next()
         eventLoop = loop
+        let rng = SeededRNG(seed: seed, stream: "proxy")
         core = NIOLoopBoundBox.makeBoxSendingValue(
-            ProxyCore(dialect: dialect, rng: SeededRNG(seed: seed, stream: "proxy"), loop: loop), eventLoop: loop)
+            ProxyCore(dialect: dialect, clusterSize: clusterSize, rng: rng, loop: loop), eventLoop: loop)
     }
 
     /// Accepts connections for the node at `nodeIndex` and forwards them to `target`, where the node actually listens.
@@ -72,7 +75,7 @@ public final class FaultProxy: Sendable {
     public func counters() async -> [Link: LinkCounters] { await run { $0.counters } }
 
     /// Returns the Raft violations seen on the wire: two leaders in one term, or a term that decreased.
-    public func violations() async -> [String] { await run { $0.wire.violations } }
+    public func violations() async -> [String] { await run { $0.wires.values.flatMap(\.violations) } }
 
     public func stop() async {
         await run { $0.stop() }
@@ -91,17 +94,20 @@ public final class FaultProxy: Sendable {
 /// The state of `FaultProxy`, confined to its event loop.
 final class ProxyCore {
     let dialect: PeerDialect
+    let clusterSize: Int
     let loop: any EventLoop
     var rng: SeededRNG
     var listeners: [any Channel] = []
     private(set) var rules: [Link: LinkRule] = [:]
     var counters: [Link: LinkCounters] = [:]
     var connections: [ObjectIdentifier: ProxyConnection] = [:]
-    var wire = WireMonitor()
+    /// The monitor of each Raft group.
+    var wires: [Int: WireMonitor] = [:]
     private var isStopped = false
 
-    init(dialect: PeerDialect, rng: SeededRNG, loop: any EventLoop) {
+    init(dialect: PeerDialect, clusterSize: Int, rng: SeededRNG, loop: any EventLoop) {
         self.dialect = dialect
+        self.clusterSize = clusterSize
         self.rng = rng
         self.loop = loop
     }

@@ -15,6 +15,8 @@ public enum PeerDialect: Sendable {
     /// HTTP/1.1 with the sender in the `X-Server-From` header. Bytes are forwarded as they arrive. `members` maps
     /// member ids to node indices.
     case etcd(members: @Sendable (String) -> Int?)
+    /// Bytes that are forwarded as they arrive, and do not identify the sender.
+    case stream
 
     enum Identity: Equatable {
         case unknownYet
@@ -28,7 +30,7 @@ public enum PeerDialect: Sendable {
     func identity(_ bytes: ByteBuffer) -> Identity {
         switch self {
         case .mneme(let nodesByPort): Self.mnemeIdentity(bytes, nodesByPort)
-        case .tls: .foreign
+        case .tls, .stream: .foreign
         case .etcd(let members): Self.etcdIdentity(bytes, members)
         }
     }
@@ -66,7 +68,7 @@ public enum PeerDialect: Sendable {
     /// boundaries, all available bytes count as one message.
     func messageBytes(_ bytes: ByteBuffer) -> Int? {
         switch self {
-        case .etcd: return bytes.readableBytes > 0 ? bytes.readableBytes : nil
+        case .etcd, .stream: return bytes.readableBytes > 0 ? bytes.readableBytes : nil
         case .tls:
             guard let body = bytes.getInteger(at: bytes.readerIndex + 3, as: UInt16.self) else { return nil }
             return bytes.readableBytes >= Int(body) + 5 ? Int(body) + 5 : nil
@@ -81,8 +83,10 @@ public enum PeerDialect: Sendable {
 
     /// Whether individual messages can be dropped, duplicated or reordered.
     var hasMessages: Bool {
-        if case .etcd = self { return false }
-        return true
+        switch self {
+        case .mneme, .tls: true
+        case .etcd, .stream: false
+        }
     }
 
     /// The denominator of a rule's per-mille rates. It is ten times larger for TLS, where a dropped, duplicated or

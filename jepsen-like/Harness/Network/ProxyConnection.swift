@@ -166,7 +166,9 @@ final class ProxyConnection: ChannelInboundHandler {
     }
 
     private func pass(_ message: ByteBuffer, _ link: Link, _ rule: LinkRule) {
-        if core.dialect.isReadable { core.wire.observe(message, on: &terms) }
+        if core.dialect.isReadable {
+            core.wires[to / core.clusterSize, default: WireMonitor()].observe(message, on: &terms)
+        }
         var counters = core.counters[link] ?? LinkCounters()
         defer { core.counters[link] = counters }
         // The hello message identifies the sender. It is exempt from random faults, or no connection would be left to

@@ -1,7 +1,7 @@
 /// A named group of related faults.
 ///
 /// Each mix is a column of the test matrix and must fit into 30 seconds. Every fault belongs to a mix, except those
-/// that are special cases of another or need a test build.
+/// that are special cases of another, or need a test build, a mesh or a fleet.
 public struct FaultMix: Sendable {
     public var name: String
     public var faults: [String]

@@ -37,6 +37,7 @@ public struct Run: Sendable {
     public func run() async throws(HarnessError) -> RunResult {
         if let problem = options.validationError() { throw HarnessError(problem) }
         let workload = try Workloads.named(options.workload)
+        if workload.shardCount > 1, let problem = options.fleetError() { throw HarnessError(problem) }
         let data = options.directory + "/data"
         try RunDirectory.remove(data)
         try RunDirectory.make(data)
@@ -99,6 +100,7 @@ public struct Run: Sendable {
         }
         var mneme = MnemeDatabase.Options(executable: options.executable, directory: data)
         mneme.initialMemberCount = options.nodes
+        mneme.shardCount = try Workloads.named(options.workload).shardCount
         mneme.seed = options.seed
         mneme.modelDirectory = options.modelDirectory
         mneme.usesTLS = options.usesTLS
@@ -169,7 +171,7 @@ public struct Run: Sendable {
         }
         recorder.nemesis("final", [:])
         workers = await ClientPool(bed: bed, workload: workload, options: options).finish(workers)
-        let last = await [Convergence.check(bed), disks?.check(bed)].compactMap(\.self)
+        let last = await [FleetCensus.check(bed), Convergence.check(bed), disks?.check(bed)].compactMap(\.self)
         bed.end()
         await monitoring
         await bed.stopReceivers()
@@ -180,9 +182,9 @@ public struct Run: Sendable {
 
     private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {
         let database = bed.database
-        log("starting \(options.nodes) nodes of \(database.name)")
+        log("starting \(database.initialMemberCount) nodes of \(database.name)")
         for nodeIndex in 0..<database.initialMemberCount { try await database.start(nodeIndex) }
-        try await database.waitUntilSettled(Array(0..<database.initialMemberCount), within: .seconds(60))
+        try await database.waitUntilAllSettled(within: .seconds(60))
         if let mutant = options.mutant { try requireMutant(mutant, database) }
         try await disks?.preload()
         try await workload.prepare(bed)
@@ -207,7 +209,7 @@ public struct Run: Sendable {
             if database.nodes[nodeIndex].isPaused { _ = database.nodes[nodeIndex].resume() }
             try await database.start(nodeIndex)
         }
-        try await database.waitUntilSettled(Array(0..<database.initialMemberCount), within: .seconds(60))
+        try await database.waitUntilAllSettled(within: .seconds(60))
         try await bed.mesh?.heal()
     }
 

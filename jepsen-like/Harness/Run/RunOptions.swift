@@ -9,7 +9,7 @@ public struct RunOptions: Sendable {
     public var workload: String
     /// The names of the faults to inject, in random order. Empty for a run without faults.
     public var faults: [String]
-    /// The cluster size, from 1 to 9.
+    /// The size of the cluster or of each shard, from 1 to 9.
     public var nodes = 5
     /// The duration of the fault phase, which follows one second without faults.
     public var seconds = 30
@@ -94,6 +94,16 @@ public struct RunOptions: Sendable {
         if isTestBuild { arguments.append("--test-build") }
         if let sabotage { arguments += ["--sabotage", sabotage.rawValue] }
         return arguments.joined(separator: " ")
+    }
+
+    /// Returns why these options do not work with several shards, or nil if they do.
+    func fleetError() -> String? {
+        if usesTLS || usesNamespaces || smallDisksDataMebibytes != nil || otherExecutable != nil {
+            return "a fleet runs without --tls, --namespaces, --small-disks and --other-mneme"
+        }
+        guard let fault = faults.first(where: { !Nemeses.inFleets.contains($0) }) else { return nil }
+        return
+            "the fault '\(fault)' does not work in a fleet; valid faults: \(Nemeses.inFleets.joined(separator: ", "))"
     }
 
     func validationError() -> String? {

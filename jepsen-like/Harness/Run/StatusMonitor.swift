@@ -11,10 +11,14 @@ public final class StatusMonitor: Sendable {
     /// If the harness's own timers are later than this, client latencies may be due to the harness instead of the
     /// cluster.
     private static let lagMax = Duration.milliseconds(200)
+    private struct Position: Hashable {
+        var shard: Range<Int>
+        var applied: UInt64
+    }
     private struct State {
         var last: [String: ReplicaStatus] = [:]
-        /// The digest at each applied index, with the node that reported it first.
-        var digests: [UInt64: (digest: String, node: String)] = [:]
+        /// The digest at each position, with the node that reported it first.
+        var digests: [Position: (digest: String, node: String)] = [:]
         var compared = 0
         var differences: [String] = []
         var longestLag = Duration.zero
@@ -27,8 +31,9 @@ public final class StatusMonitor: Sendable {
     /// Polls until the run is over or the task is cancelled.
     public func run() async {
         while !bed.isOver {
-            for status in await bed.database.statuses() {
-                if let status { record(status) }
+            let statuses = await bed.database.statuses()
+            for shard in bed.database.shards {
+                for case let status? in statuses[shard] { record(status, in: shard) }
             }
             let begun = ContinuousClock.now
             guard await pause(Self.interval) else { return }
@@ -38,10 +43,11 @@ public final class StatusMonitor: Sendable {
         }
     }
 
-    private func record(_ status: ReplicaStatus) {
+    private func record(_ status: ReplicaStatus, in shard: Range<Int>) {
+        let position = Position(shard: shard, applied: status.applied)
         let hasChanged = state.withLock { state -> Bool in
             if let digest = status.digest, status.applied > 0 {
-                if let other = state.digests[status.applied] {
+                if let other = state.digests[position] {
                     if other.node != status.node { state.compared += 1 }
                     if other.digest != digest {
                         state.differences.append(
@@ -51,7 +57,7 @@ public final class StatusMonitor: Sendable {
                         )
                     }
                 } else {
-                    state.digests[status.applied] = (digest, status.node)
+                    state.digests[position] = (digest, status.node)
                 }
             }
             let last = state.last.updateValue(status, forKey: status.node)

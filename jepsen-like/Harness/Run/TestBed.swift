@@ -1,3 +1,4 @@
+import Client
 import HistoryCheckers
 import JSON
 import Synchronization
@@ -65,6 +66,9 @@ public final class TestBed: Sendable {
                 ? nil : all.suffix(among)[all.count - 1 - Int.random(in: 0..<min(among, all.count), using: &rng)]
         }
     }
+
+    /// Recent acknowledged writes with their answers, which any client may send again.
+    let sentWrites = Mutex<[(request: ClientRequest, answer: JSONValue)]>([])
 
     // MARK: Webhook receivers
 

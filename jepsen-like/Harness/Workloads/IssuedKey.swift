@@ -1,7 +1,7 @@
 import Client
 import JSON
 
-/// An API key created by one of the `keys`, `rights` and `signatures` workloads.
+/// An API key created by one of the `keys`, `rights`, `signatures` and `fleet` workloads.
 ///
 /// Authentication stays optional in these runs, because the harness sends its own requests without a key. A key that is
 /// sent is checked exactly as if authentication were required.
@@ -52,7 +52,7 @@ extension Worker {
     @discardableResult
     mutating func expect(
         _ status: Int, _ promise: String, _ request: ClientRequest, at nodeIndex: Int? = nil,
-        finding wanted: JSONValue = .null,
+        finding wanted: JSONValue = .null, within limit: Duration = .seconds(1),
         summarize: (JSONValue) -> JSONValue? = { _ in nil }
     ) async -> JSONValue? {
         let expected: JSONValue = ["status": .integer(Int64(status)), "found": wanted]
@@ -63,7 +63,7 @@ extension Worker {
         var matchingBody: JSONValue?
         await perform(request.method == "GET" ? "look" : "change", input, at: nodeIndex) { connection in
             let response: HTTPResponse
-            do { response = try await connection.send(request, within: .seconds(1)) } catch {
+            do { response = try await connection.send(request, within: limit) } catch {
                 return .unknown("\(error)")
             }
             guard response.status < 500, response.status != 429 else {

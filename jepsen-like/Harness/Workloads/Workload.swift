@@ -11,6 +11,8 @@ public protocol Workload: Sendable {
     var serveArguments: [String] { get }
     /// Whether other stores federate with the cluster.
     var isInMesh: Bool { get }
+    /// The number of clusters. If there are several, `prepare` makes a fleet of them.
+    var shardCount: Int { get }
     /// Returns the reason why the workload cannot run on this database, or nil if it can.
     func unsupportedReason(with database: any Database) -> String?
     /// Sets up the workload on the healthy cluster, before the first fault.
@@ -26,6 +28,7 @@ public protocol Workload: Sendable {
 extension Workload {
     public var serveArguments: [String] { [] }
     public var isInMesh: Bool { false }
+    public var shardCount: Int { 1 }
     public func unsupportedReason(with database: any Database) -> String? { nil }
     public func prepare(_ bed: TestBed) async throws(HarnessError) {}
     public func finish(_ worker: inout Worker) async {}
@@ -44,6 +47,7 @@ public enum Workloads {
         ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WebhookWorkload(),
         MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
         SignaturesWorkload(), WatchWorkload(), LeaseWorkload(), HistoryWorkload(), ErasureWorkload(), RecordWorkload(),
+        FleetWorkload(),
     ]
     /// Looks up a workload by name, and throws an error that lists the valid names if there is none.
     public static func named(_ name: String) throws(HarnessError) -> any Workload {

@@ -64,6 +64,11 @@ struct FaultDescription {
             "A lagging node was sent a snapshot and was killed while installing it."),
         "failpoint": FaultDescription(
             "nodes crashed at a failpoint", "Nodes were killed at a chosen point in their code."),
+        "shard-cut": FaultDescription(
+            "shards were cut off",
+            "Requests from other shards to one or two shards were held, or their connections reset."),
+        "root-down": FaultDescription(
+            "the root shard was stopped", "All nodes of the root shard were killed, and the other shards had to serve."),
         "corruption": FaultDescription(
             "a file was damaged", "Some bytes on the disk of a node were changed or cut off."),
     ]
@@ -110,6 +115,7 @@ enum CheckerDescription {
         case "versions": "A memory's history holds exactly its versions, and a revert brings back the named one."
         case "erasure": "Erased text is in no response, and in no file once the erasure is complete."
         case "records": "Writes and reads of several records are atomic, and take effect in real-time order."
+        case "routing": "Moves finish, and no client is refused or sent elsewhere because of one."
         case "availability": "After a fault, operations succeed again within the time limit."
         default: nil
         }
@@ -119,6 +125,7 @@ enum CheckerDescription {
     private static func cluster(_ name: String) -> Markup? {
         switch name {
         case "convergence": "After all faults are healed, all nodes hold the same data."
+        case "ownership": "In the end every namespace has exactly one shard, and no shard keeps hidden rows."
         case "states": "Nodes at the same applied index hold the same state."
         case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every response."
         case "wire": "Messages between nodes never contradict each other."

@@ -59,9 +59,9 @@ struct MatrixCommand: AsyncParsableCommand {
                 mixes: FaultMix.all.filter { chosen?.contains($0.name) ?? true }))
     }
 
-    /// Returns all workloads, except `meaning` if there is no embedding model.
+    /// Returns the workloads for one cluster, except `meaning` if there is no embedding model.
     private static func availableWorkloads(_ common: CommonOptions) -> [String] {
-        Workloads.all.map(\.name).filter { $0 != "meaning" || common.model != nil }
+        Workloads.all.filter { $0.shardCount == 1 }.map(\.name).filter { $0 != "meaning" || common.model != nil }
     }
 }
 

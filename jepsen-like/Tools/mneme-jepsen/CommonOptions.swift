@@ -14,7 +14,7 @@ struct CommonOptions: ParsableArguments {
     var results = ".build/jepsen"
     @Option(help: "Random seed, to repeat the same choices. (default: random)")
     var seed: UInt64?
-    @Option(help: "Number of nodes in the initial cluster, 1 to 9.")
+    @Option(help: "Number of nodes in the initial cluster, or in each shard, 1 to 9.")
     var nodes = 5
     @Option(help: "Total operations per second of all clients.")
     var rate = 150
