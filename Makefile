@@ -29,7 +29,9 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/agents
+CHECKED_PYTHON := $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/shards bench/mneme/agents
+# These import packages of the virtual environment.
+CHECKED_WITH_PACKAGES := $(wildcard bench/postgres/*.py) Tests/Integration/Fleet/regions.py
 CHECKED_SHELL := Tests/Integration/ExternalModel/run scripts/test-crewai Tests/Integration/SharedIndex/with-pgvector $(wildcard packaging/debian/index/p*) bench/postgres/cluster bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
 CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h Sources/Support/CPostgres/shim.h
 # Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
@@ -115,13 +117,13 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/mutants check
 	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
-	flake8 --max-line-length 120 $(CHECKED_PYTHON) bench/postgres/*.py
+	flake8 --max-line-length 120 $(CHECKED_PYTHON) $(CHECKED_WITH_PACKAGES)
 	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
 	$(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
-		bench/postgres/*.py
+		$(CHECKED_WITH_PACKAGES)
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
 	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
@@ -173,10 +175,15 @@ try-rolling: build ## restart three nodes behind HAProxy while clients write, an
 	@scripts/packages debian python3 haproxy
 	@python3 Tests/Integration/ExternalTools/rolling.py $(RELEASE)
 
+try-regions: build ## run 100 000 agents with tokens in two regions that are 150 ms apart; ARGUMENTS='--agents 1000'
+	@scripts/python-environment
+	$(PYTHON_TOOLS)/python Tests/Integration/Fleet/regions.py $(ARGUMENTS)
+
 try-index: index ## install PostgreSQL and pgvector with micromamba, run the shared index's recipe, and kill each part 20 times
 	@scripts/packages debian python3
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(RELEASE) model fetch
 	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/vectors.py
+	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/fleet.py
 	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/faults.py --models "$(CURDIR)/.build/test-models" $(ARGUMENTS)
 
 fuzz: setup ## send a million generated inputs to the decoders, full-text queries and HTTP routes
@@ -196,6 +203,7 @@ sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile
 	@.build/release/mneme-sim store --seeds 1..40
 	@.build/release/mneme-sim store --small-disks --seeds 1..40
 	@.build/release/mneme-sim promises --seeds 1..100
+	@.build/release/mneme-sim gossip --seeds 1..5
 
 explore: setup ## model-check the Raft core on small clusters
 	@scripts/packages fetch
@@ -212,6 +220,16 @@ mesh-sim: setup ## simulate that workload on virtual time; ARGUMENTS='--seed 7 -
 	scripts/swift build -c release --product mneme-mesh-sim
 	@.build/release/mneme-mesh-sim $(or $(ARGUMENTS),--count 500)
 
+fleet-sim: setup ## simulate three shards with moves and faults; ARGUMENTS='--seed 7 --trace' runs one seed
+	@scripts/packages fetch
+	scripts/swift build -c release --product mneme-fleet-sim
+	@.build/release/mneme-fleet-sim $(or $(ARGUMENTS),--count 300)
+
+mutants-fleet: setup ## inject one bug at a time into a fleet and check that its simulator finds it
+	@scripts/packages fetch
+	scripts/mutants build mneme-fleet-sim
+	@.build-mutants/release/mneme-fleet-sim $(or $(ARGUMENTS),--count 300)
+
 ##@ Fault injection on real processes
 
 harness: build ## build mneme-jepsen, the fault-injection harness
@@ -220,9 +238,15 @@ harness: build ## build mneme-jepsen, the fault-injection harness
 	scripts/swift build -c release --product ClockShim
 	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
 
-chaos: harness ## inject faults into real clusters for nine minutes; ARGUMENTS=--tls, or --namespaces as root
+chaos: harness ## inject faults into real clusters for ten minutes; ARGUMENTS=--tls, or --namespaces as root
 	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
 	@.build/release/mneme-jepsen cases --only D1,D2,D3,D4,D5,D6
+	@.build/release/mneme-jepsen $(FLEET_RUN) --seconds 25
+
+FLEET_RUN = run --workload fleet --nodes 3 --rate 100 --faults kill,pause,partition,shard-cut,root-down
+
+fleet-chaos: harness ## move subtrees between three shards under faults for three minutes; ARGUMENTS='--seconds 600'
+	@.build/release/mneme-jepsen $(FLEET_RUN) --seconds 180 $(ARGUMENTS)
 
 cases: harness ## run the scenarios in which last-writer-wins systems lose data
 	@.build/release/mneme-jepsen cases $(ARGUMENTS)
@@ -285,9 +309,9 @@ bench-index: index ## measure mneme-index: first copy, lag under load and vector
 failover: build ## kill the leader under load 20 times and measure the time until the next write
 	@$(RELEASE) drill kill-leader --repetitions 20 $(ARGUMENTS)
 
-eval: build model ## measure recall quality for each ranking; ARGUMENTS=--quick
+eval: build model ## measure recall quality for each ranking, in one store and in eight shards; ARGUMENTS=--quick
 	scripts/swift build -c release --product mneme-eval
-	@.build/release/mneme-eval --serve $(RELEASE) $(ARGUMENTS)
+	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 
 eval-languages: build ## measure recall quality in eleven languages with the multilingual models (1.6 GB)
 	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)

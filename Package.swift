@@ -102,10 +102,11 @@ let client: [Target] = [
 let server: [Target] = [
     .target(name: "RaftAdapter", dependencies: ["Raft", "StateMachine"], path: "Sources/Server/RaftAdapter"),
     .target(name: "Service", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Service"),
+    .target(name: "Gossip", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Gossip"),
     .target(
         name: "Operations",
         dependencies: [
-            "BackupFormat", "Embedding", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Service", "StateMachine",
+            "BackupFormat", "Embedding", "Gossip", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Service", "StateMachine",
             "TextFormats", logging, nioCore, nioPosix,
         ],
         path: "Sources/Server/Operations"),
@@ -128,6 +129,7 @@ let server: [Target] = [
             "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Service", "StateMachine", "TextFormats",
             "TLS", logging, nioCore,
         ], path: "Sources/Server/Federation"),
+    .target(name: "Fleet", dependencies: ["MnemeHTTPClient", "Operations", nioCore], path: "Sources/Server/Fleet"),
     .target(
         name: "Webhooks",
         dependencies: [
@@ -136,9 +138,9 @@ let server: [Target] = [
     .target(
         name: "Server",
         dependencies: [
-            "API", "BackupFormat", "Embedding", "Federation", "HTTPServer", "JSON", "Operations", "Posix", "Raft",
-            "RaftAdapter", "RaftTCP", "Service", "StateMachine", "TextFormats", "TLS", "Version", "WebConsole",
-            "Webhooks", logging, nioCore, nioPosix,
+            "API", "BackupFormat", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
+            "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Service", "StateMachine",
+            "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
 
@@ -195,8 +197,8 @@ let commandLine: [Target] = [
     .executableTarget(
         name: "mneme-index",
         dependencies: [
-            "Client", "ClusterTools", "HTTPServer", "JSON", "PersonalNode", "Posix", "SharedIndex", "Version",
-            argumentParser,
+            "Client", "ClusterTools", "HTTPServer", "JSON", "MnemeCrypto", "MnemeHTTPClient", "PersonalNode", "Posix",
+            "SharedIndex", "Version", argumentParser,
         ], path: "Sources/CLI/mneme-index"),
 ]
 
@@ -208,7 +210,10 @@ let faultInjection: [Target] = [
     .target(name: "InvariantCheckers", dependencies: ["RaftCore"], path: "jepsen-like/Checkers/Invariants"),
     .target(
         name: "Simulator", dependencies: ["InvariantCheckers", "Raft", "SimulationCheckers"],
-        path: "jepsen-like/Simulator", exclude: ["Store"]),
+        path: "jepsen-like/Simulator", exclude: ["Gossip", "Store"]),
+    .target(
+        name: "GossipSimulation", dependencies: ["Gossip", "RaftCore", "StateMachine"],
+        path: "jepsen-like/Simulator/Gossip"),
     .target(
         name: "StoreSimulation", dependencies: ["CSQLite", "JSON", "Raft", "RaftAdapter", "Simulator", "StateMachine"],
         path: "jepsen-like/Simulator/Store"),
@@ -218,6 +223,12 @@ let faultInjection: [Target] = [
             "API", "Federation", "Fuzzers", "HistoryCheckers", "HTTPServer", "JSON", "LegacyPeer", "MnemeHTTPClient",
             "Operations", "RaftCore", "Service", "StateMachine", nioCore,
         ], path: "jepsen-like/MeshSimulator"),
+    .target(
+        name: "FleetSimulator",
+        dependencies: [
+            "API", "Fuzzers", "HTTPServer", "JSON", "Operations", "RaftCore", "Service", "SimulationCheckers",
+            "StateMachine",
+        ], path: "jepsen-like/FleetSimulator"),
     .target(name: "ModelChecker", dependencies: ["RaftCore"], path: "jepsen-like/ModelChecker", swiftSettings: mutants),
     .target(
         name: "Fuzzers",
@@ -242,12 +253,16 @@ let faultInjection: [Target] = [
     .executableTarget(
         name: "mneme-sim",
         dependencies: [
-            "ModelChecker", "Raft", "RaftCore", "Simulator", "StateMachine", "StoreSimulation", argumentParser,
+            "GossipSimulation", "ModelChecker", "Raft", "RaftCore", "Simulator", "StateMachine", "StoreSimulation",
+            argumentParser,
         ], path: "jepsen-like/Tools/mneme-sim", swiftSettings: mutants),
     // Separate from `mneme-sim`, which then does not need to build the API.
     .executableTarget(
         name: "mneme-mesh-sim", dependencies: ["MeshSimulator", "StateMachine", argumentParser],
         path: "jepsen-like/Tools/mneme-mesh-sim"),
+    .executableTarget(
+        name: "mneme-fleet-sim", dependencies: ["FleetSimulator", "StateMachine", argumentParser],
+        path: "jepsen-like/Tools/mneme-fleet-sim", swiftSettings: mutants),
     .executableTarget(
         name: "mneme-fuzz", dependencies: ["Fuzzers", argumentParser], path: "jepsen-like/Tools/mneme-fuzz"),
     .executableTarget(
@@ -270,9 +285,10 @@ let tests: [Target] = [
     .testTarget(
         name: "TestSupport",
         dependencies: [
-            "API", "Client", "ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "Posix", "Raft",
-            "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
+            "API", "Client", "ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations",
+            "Posix", "Raft", "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
         ]),
+    .testTarget(name: "GossipTests", dependencies: ["Gossip", "GossipSimulation", "StateMachine"]),
     .testTarget(
         name: "APITests",
         dependencies: [
@@ -301,6 +317,7 @@ let tests: [Target] = [
             "Federation", "HTTPServer", "JSON", "MnemeHTTPClient", "Operations", "StateMachine", "TestSupport", "TLS",
             logging, nioCore, nioPosix,
         ]),
+    .testTarget(name: "FleetTests", dependencies: ["Fleet", "HTTPServer", "Operations", "TestSupport", nioPosix]),
     .testTarget(name: "FuzzersTests", dependencies: ["Fuzzers"]),
     .testTarget(
         name: "HTTPServerTests",
@@ -316,7 +333,7 @@ let tests: [Target] = [
         dependencies: ["ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "MCPRelay", "Posix", "TestSupport"]),
     .testTarget(
         name: "MCPTests", dependencies: ["API", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "TestSupport"]),
-    .testTarget(name: "MnemeCryptoTests", dependencies: ["MnemeCrypto", "TextFormats"]),
+    .testTarget(name: "MnemeCryptoTests", dependencies: ["JSON", "MnemeCrypto", "TextFormats"]),
     .testTarget(
         name: "MnemeHTTPClientTests",
         dependencies: ["Client", "MnemeHTTPClient", "RaftCore", "TestSupport", nioCore, nioEmbedded, nioPosix]),
@@ -348,7 +365,10 @@ let tests: [Target] = [
         name: "StateMachineTests", dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "VectorIndex"]),
     .testTarget(
         name: "StoreSimulationTests",
-        dependencies: ["JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine", "StoreSimulation"],
+        dependencies: [
+            "FleetSimulator", "JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine",
+            "StoreSimulation",
+        ],
         exclude: ["Fixtures"]),
     .testTarget(
         name: "TLSTests",

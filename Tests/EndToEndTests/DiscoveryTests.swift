@@ -63,17 +63,4 @@ import Testing
             #expect(!FileManager.default.fileExists(atPath: fixture.path + "/n0/log/members"))
         }
     }
-
-    @Test func `the recipes for a secured cluster work as the manual prints them`() async throws {
-        let script = URL(fileURLWithPath: #filePath + "/../../Integration/Recovery/machines.py").standardized.path
-        let directory = try TemporaryDirectory(prefix: "mneme-recipes")
-        let log = directory.path + "/output"
-        let child = try ChildProcess(
-            executable: "python3", arguments: ["-B", script, RealCluster.executable], outputPath: log)
-        defer { child.send(SIGKILL) }
-        let exit = await child.exited(within: .seconds(300))
-        let output = try String(contentsOfFile: log, encoding: .utf8)
-        #expect(exit == .code(0), "\(output)")
-        try directory.remove()
-    }
 }

@@ -52,7 +52,7 @@ public struct ClusterStatusView: Sendable {
         let tls = TransportText.section(results.compactMap(\.report))
         let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
         let verdict = health.map { "\n" + "\($0.state): \($0.summary)".escapedLine } ?? ""
-        return table.text + otherMembers + verdict + storage + model + tls + peers + keys + problem
+        return table.text + otherMembers + verdict + sites + storage + model + tls + peers + keys + problem
     }
 
     /// The disk usage and storage warnings of each node. Nodes that run older versions do not report them.

@@ -5,6 +5,8 @@ public struct ReportedHealth: Sendable {
     /// `healthy`, `degraded`, `unavailable` or `unknown`.
     public var state: String
     public var summary: String
+    /// Set if the loss of one zone would leave no majority.
+    public var zoneWarning: String?
     /// The members that do not respond to the leader.
     public var silent: [NodeReport.Peer]
     /// The node whose status this is.
@@ -23,6 +25,7 @@ public struct ReportedHealth: Sendable {
         let ids = (health?["silent"]?.arrayValue ?? []).map(\.text)
         state = health?["state"]?.stringValue ?? "unknown"
         summary = health?["summary"]?.stringValue ?? ""
+        zoneWarning = health?["zone_warning"]?.stringValue
         silent = best.peers.filter { ids.contains("\($0.id)") }
         source = best
     }

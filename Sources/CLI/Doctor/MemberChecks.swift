@@ -62,6 +62,10 @@ enum MemberChecks {
                     .cluster, "with only two voters, the cluster cannot tolerate the failure of either",
                     "add a third: mneme serve --join URL --raft-port PORT"))
         }
+        if let text = health?.zoneWarning {
+            found.append(
+                .warning(.cluster, text, "replace a voter: mneme serve --join URL --replaces ID --zone OTHER"))
+        }
         guard found.isEmpty else { return found }
         let text =
             voters > 1

@@ -27,6 +27,8 @@ struct LoadCommand: AsyncParsableCommand {
     var warmup = 0.5
     @Option(name: .customLong("op"), help: "The operation that each client repeats.")
     var operation = LoadOperation.memory
+    @Option(help: "Namespace of the memories.")
+    var namespace = "load"
     @Option(help: "Size of each content or value in bytes.")
     var size = 256
     @Option(help: "Number of keys, which are chosen uniformly.")
@@ -45,9 +47,10 @@ struct LoadCommand: AsyncParsableCommand {
         } catch {
             throw ValidationError("--endpoints: \(error)")
         }
-        let options = LoadOptions(
+        var options = LoadOptions(
             endpoints: nodes, clients: clients, seconds: seconds, warmupSeconds: warmup, operation: operation,
             sizeBytes: size, keys: keys, titleWords: titleWords, seed: seed, timeoutSeconds: timeout)
+        options.namespace = namespace
         do {
             try options.validate()
         } catch {

@@ -68,6 +68,7 @@ struct ServeCommand: AsyncParsableCommand {
     @Flag(help: "With --join: stay a learner until promoted.")
     var learner = false
     @OptionGroup(title: "Containers and supervisors") var discoveryFlags: DiscoveryFlags
+    @OptionGroup(title: "Regions and fleets") var site: SiteFlags
     @Flag(help: "Serve reads under the leader lease. Set it on all nodes; it requires bounded clock drift.")
     var leaseReads = false
     @Option(help: "Seconds between removals of expired memories, 1 to 86400.")
@@ -97,7 +98,11 @@ struct ServeCommand: AsyncParsableCommand {
     var checkpointBytes = 64 << 20
     @Option(help: ArgumentHelp("Entries kept in the log below a checkpoint.", visibility: .hidden))
     var keepEntries = 20_000
-    @Option(help: ArgumentHelp("Election timeout in milliseconds (each wait is 1 to 2 times it).", visibility: .hidden))
+    @Option(
+        help: """
+            Milliseconds without a leader before an election, at least 50; each wait is 1 to 2 times it. Set it on all \
+            nodes, to at least three round trips between voters.
+            """)
     var electionTimeoutMs: UInt64 = 500
 
     func validate() throws {
@@ -152,6 +157,8 @@ struct ServeCommand: AsyncParsableCommand {
         configuration.compactionKeepEntries = keepEntries
         configuration.electionTimeoutMilliseconds = electionTimeoutMs
         configuration.heartbeatMilliseconds = max(10, electionTimeoutMs / 10)
+        configuration.sharedIndex = try site.sharedIndexOptions()
+        configuration.site = try site.options(usesTLS: configuration.security != nil)
         listener.fill(&configuration)
         adjust(&configuration)
         try await serve(configuration, check: start.check, discovery: discovery, logger: logger)
@@ -195,6 +202,7 @@ struct ServeCommand: AsyncParsableCommand {
         flags.raftHost = raftHost
         transport.fill(&flags)
         let role = NewMember(address: "", priority: priority, isLearner: learner, replaces: replaces)
+            .located(in: site.region)
         let startup = NodeStartup(flags: flags, role: role, logger: logger)
         do {
             if let join { return (try await startup.joining(through: survey(of: join, flag: "--join")), nil) }

@@ -93,14 +93,7 @@ package enum MarkFile {
         bytes.reserveCapacity(magic.count + 8 * words.count + 4)
         for word in words { append(word, count: 8, to: &bytes) }
         append(UInt64(Checksum.crc32c(bytes)), count: 4, to: &bytes)
-        let temporary = "\(name).new"
-        if try disk.exists(temporary) { try disk.remove(temporary) }
-        let file = try disk.open(temporary, mode: .createNew)
-        defer { file.close() }
-        try file.write(bytes, atBytes: 0)
-        try file.sync()
-        try disk.rename(temporary, to: name)
-        try disk.syncDirectory()
+        try disk.replace(name, with: bytes)
     }
 
     static func damaged(_ name: String, disk: any Disk) -> DiskError {
@@ -120,5 +113,19 @@ package enum MarkFile {
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
         bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) }
+    }
+}
+
+extension Disk {
+    /// Replaces a small file atomically and durably.
+    package func replace(_ name: String, with bytes: [UInt8]) throws(DiskError) {
+        let temporary = "\(name).new"
+        if try exists(temporary) { try remove(temporary) }
+        let file = try open(temporary, mode: .createNew)
+        defer { file.close() }
+        try file.write(bytes, atBytes: 0)
+        try file.sync()
+        try rename(temporary, to: name)
+        try syncDirectory()
     }
 }

@@ -1,5 +1,6 @@
 import API
 import Federation
+import Fleet
 import Foundation
 import HTTPServer
 import Logging
@@ -28,6 +29,8 @@ struct NodeRuntime {
     let resolvers = ResolverPool()
     let leaders = LeaderMonitor()
     let leaseTimer = LeaseTimer()
+    let httpPort = BoundPort()
+    let gossip: GossipDriver
     let clock: SystemClock
     /// The cluster-corrected clock, used by everything except Raft.
     let clusterClock: ClusterClock
@@ -47,6 +50,8 @@ struct NodeRuntime {
         self.models = models
         self.reranking = reranking
         self.certificates = certificates
+        gossip = Self.makeGossipDriver(
+            configuration, disk: directory.logDisk, resolvers: resolvers, loop: clientLoops.next(), logger: logger)
         let loop = raftLoops.next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()
@@ -186,6 +191,23 @@ struct NodeRuntime {
         return tasks
     }
 
+    /// Starts the jobs that do nothing outside a fleet, except to report a site that the flags name.
+    func startFleetJobs(
+        _ service: ReplicatedMemoryService, _ node: RaftNode, _ operations: MemoryOperations, logger: Logger
+    ) -> [Task<Void, Never>] {
+        let site = SiteJob(configuration: configuration, port: httpPort, node: node, service: service, logger: logger)
+        let rounds = GossipJob(
+            driver: gossip, operations: operations, service: service,
+            save: { [disk = directory.logDisk, queue = threads.marks] records in
+                queue.submit { GossipFile.write(records, to: disk, logger: logger) }
+            })
+        return [
+            Task { await site.run() }, Task { await rounds.run() },
+            Task { await operations.followRoot { node.status.role == .leader } },
+            Task { await MoveDriver(operations).run { node.status.role == .leader } },
+        ]
+    }
+
     func makeHousekeeping(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> Housekeeping {
         Housekeeping(
             service: service,
@@ -256,7 +278,8 @@ struct NodeRuntime {
         listener: HTTPServerOptions, logger: Logger
     ) -> MemoryAPI {
         let membership = MembershipService(
-            backend: NodeMembershipBackend(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
+            backend: NodeMembershipBackend(
+                node: node, store: store, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
         let frontService: any MemoryService =
             if let federation { federation.waitingForPeers(service) } else { service }
@@ -270,6 +293,10 @@ struct NodeRuntime {
         options.watchersMax = min(options.watchersMax, listener.connectionsMax / 2)
         options.unreadiness = { await service.unreadiness() }
         options.leaseTimer = leaseTimer
+        options.shardAddresses = gossip
+        options.sharedIndex = configuration.sharedIndex?.client()
+        options.fleetTransport = HTTPFleetTransport(
+            certificates: configuration.security?.nodeFiles?.directory, loops: clientLoops)
         options.waitForNewModel = { [models, store] in await models.waitForNewModel(in: store) }
         options.externalModels = { [models] in models.external }
         options.embeddingEnvironment = models.environment

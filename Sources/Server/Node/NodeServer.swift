@@ -92,10 +92,10 @@ public final class NodeServer: Sendable {
         let service = runtime.makeService(node, ending)
         let federation = runtime.makeFederation(service, node, logger: logger)
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
-        let listeners = makeListeners(
-            runtime.makeAPI(service, node, federation, clockSync, listener: httpOptions, logger: logger),
-            options: httpOptions, tls: tls, loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
+        let api = runtime.makeAPI(service, node, federation, clockSync, listener: httpOptions, logger: logger)
+        let listeners = makeListeners(api, runtime, options: httpOptions, raftAddress: raftAddress, ready: ready)
         var background = runtime.startBackground(service, node, federation, clockSync, logger: logger)
+        background += runtime.startFleetJobs(service, node, api.operations, logger: logger)
         if let personal = configuration.personal {
             let vectorCount: @Sendable () -> Int = { store.vectorCount() }
             let leases = runtime.leaseTimer
@@ -241,9 +241,10 @@ public final class NodeServer: Sendable {
 
     /// Creates the HTTP listeners. The Unix socket, if any, is the first.
     private func makeListeners(
-        _ api: MemoryAPI, options: HTTPServerOptions, tls: CertificateReloader, loops: MultiThreadedEventLoopGroup,
-        raftAddress: PeerAddress?, ready: (@Sendable (Int) -> Void)?
+        _ api: MemoryAPI, _ runtime: NodeRuntime, options: HTTPServerOptions, raftAddress: PeerAddress?,
+        ready: (@Sendable (Int) -> Void)?
     ) -> [HTTPServer] {
+        let (tls, loops, bound) = (runtime.certificates, runtime.clientLoops, runtime.httpPort)
         var options = options
         options.allowsLargeBody = { api.allowsLargeBody($0) }
         let local = configuration.personal.map { personal in
@@ -258,6 +259,7 @@ public final class NodeServer: Sendable {
             host: host, port: configuration.port, options: options, tls: tls.forClients, eventLoopGroup: loops,
             logger: logger,
             onBound: { port in
+                bound.value.store(port, ordering: .relaxed)
                 let address = PeerAddress(host: host, port: port)
                 // A browser cannot open a wildcard address.
                 let shown = PeerAddress(host: ["0.0.0.0", "::"].contains(host) ? "localhost" : host, port: port)

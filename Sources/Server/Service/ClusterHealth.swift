@@ -19,6 +19,8 @@ public struct ClusterHealth: Hashable, Sendable {
     public var silent: [UInt64] = []
     /// The voters that respond, and how many more of them may fail. Nil unless the state is healthy or degraded.
     public var margin: Margin?
+    /// Set if the loss of one zone would leave no majority.
+    public var zoneWarning: String?
 
     /// The distance of an available cluster from losing its majority.
     public struct Margin: Hashable, Sendable {

@@ -1,5 +1,7 @@
 // One node's view of the cluster membership, as returned by `GET /cluster/v1/members`.
 
+import StateMachine
+
 /// The role of a cluster member, including the transitional roles during a membership change.
 public enum MemberRole: String, Sendable, CaseIterable {
     case voter
@@ -31,6 +33,8 @@ public struct MembershipView: Hashable, Sendable {
         public var lastContactMilliseconds: UInt64?
         /// Whether the member responds to the leader. Nil if this node does not know.
         public var isAlive: Bool?
+        /// Where the member runs. Nil if it has not reported that.
+        public var site: NodeSite?
         public init(id: UInt64, address: String, role: MemberRole, priority: UInt8, incarnation: UInt64) {
             self.id = id
             self.address = address

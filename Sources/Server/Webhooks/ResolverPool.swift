@@ -71,6 +71,20 @@ public final class ResolverPool: Sendable {
         }
     }
 
+    /// Returns the IP addresses of `host` as text. It waits for at most five seconds.
+    public func addresses(of host: String, on loop: any EventLoop) async throws -> [String] {
+        let promise = loop.makePromise(of: [[UInt8]].self)
+        let cancel = resolve(host: host, promise)
+        let deadline = loop.scheduleTask(in: .seconds(5), cancel)
+        defer { deadline.cancel() }
+        let found = try await withTaskCancellationHandler {
+            try await promise.futureResult.get()
+        } onCancel: {
+            cancel()
+        }
+        return try found.compactMap { try SocketAddress(packedIPAddress: ByteBuffer(bytes: $0), port: 0).ipAddress }
+    }
+
     private func refusal(_ state: State, isNew: Bool) -> String? {
         if state.isStopped { return "this node is stopping" }
         guard isNew else { return nil }

@@ -243,6 +243,14 @@ def try_values(site: Site) -> None:
             if one["kind"] == "Service" and monitored <= one["metadata"]["labels"].items()] == ["mneme-nodes"]
     passed("chart: the usual values reach valid manifests")
 
+    place = ["region=eu", "zoneLabel=zone", "seeds={a:1,b:2}", "advertiseUrl=n$(POD_NUMBER):3"]
+    manifests = render(site, image, *(f"--set=site.{one}" for one in place))
+    (container,) = only(manifests, "StatefulSet")["spec"]["template"]["spec"]["containers"]
+    assert container["args"][-5:] == [
+        "--region=eu", "--zone", "$(POD_ZONE)", "--seeds=a:1,b:2", "--advertise-url=n$(POD_NUMBER):3"]
+    assert container["env"][1]["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.labels['zone']"
+    passed("chart: region, zone, seeds and URL become flags")
+
     index = [f"--set=index.{one}" for one in ("enabled=true", "postgresSecret=database", "keySecret=reader")]
     manifests = render(site, *usual, *index)
     template = only(manifests, "Deployment")["spec"]["template"]

@@ -45,7 +45,7 @@ extension StoreWorkload {
         case 23, 24: return .setVectors(lateVectors())
         case 25..<28: return .push(push())
         case 28: return random.next(below: 4) == 0 ? erasureCommand() : .recordProgress(peerProgress())
-        case 29: return .requestTime(RequestTimeCommand(voters: [1, 2, 3]))
+        case 29: return random.next(below: 4) == 0 ? siteReport() : .requestTime(RequestTimeCommand(voters: [1, 2, 3]))
         case 30: return .reportTime(clockReading())
         case 31:
             return .mergeRows(MergeRowsCommand(rows: imports(), rule: random.pick(ConflictRule.allCases)))
@@ -104,6 +104,11 @@ extension StoreWorkload {
         }
         envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])
+    }
+
+    private mutating func siteReport() -> Command {
+        let site = NodeSite(node: UInt64(1 + random.next(below: 4)), region: random.pick(["eu", "us"]))
+        return .fleet(.reportSite(ReportSiteCommand(site, departed: [UInt64(random.next(below: 8))])))
     }
 
     private mutating func erasureCommand() -> Command {

@@ -19,7 +19,7 @@ struct MnemeSim: ParsableCommand {
         subcommands: [
             ReplayCommand.self, RunCommand.self, WorkCommand.self, ShrinkCommand.self, DeterminismCommand.self,
             BenchCommand.self, LedgerCommand.self, StoreCommand.self, PromisesCommand.self, ExploreCommand.self,
-            ScenarioCommand.self,
+            ScenarioCommand.self, GossipCommand.self,
             MutantsCommand.self,
         ] + MutantsCommand.workers,
         defaultSubcommand: ReplayCommand.self)

@@ -70,6 +70,16 @@ embedding:
   # A Secret whose entry `key` is the key of that API. A changed key needs no restart.
   keySecret: ""
 
+site:
+  # The region of all pods of this release.
+  region: ""
+  # A label of each pod that holds its zone, such as topology.kubernetes.io/zone if Kubernetes copies it from the machine.
+  zoneLabel: ""
+  # In a fleet: nodes of any shards as NAME:PORT, from which the pods learn the addresses of all.
+  seeds: []
+  # In a fleet: the URL at which other shards reach pod $(POD_NUMBER). Set it if they are in another Kubernetes cluster.
+  advertiseUrl: ""
+
 storage:
   # Allow 2.5 times the size of the data.
   size: 10Gi

@@ -63,7 +63,7 @@ public enum LoadGenerator {
             while ids.count < options.keys {
                 var request = ClientRequest(
                     method: "GET",
-                    target: "/api/v1/memories?namespace=\(LoadRequests.namespace)&limit=\(pageSize)&offset=\(ids.count)"
+                    target: "/api/v1/memories?namespace=\(options.namespace)&limit=\(pageSize)&offset=\(ids.count)"
                 )
                 if let key = ClientOptions().apiKey { request.headers.append(.init("X-API-Key", key)) }
                 let bytes = try request.prepared(for: connection.endpoint)
@@ -83,7 +83,7 @@ public enum LoadGenerator {
         guard !ids.isEmpty else {
             throw ToolError(
                 """
-                there are no memories in namespace '\(LoadRequests.namespace)' to get; store some with --op fill-memory
+                there are no memories in namespace '\(options.namespace)' to get; store some with --op fill-memory
                 """
             )
         }

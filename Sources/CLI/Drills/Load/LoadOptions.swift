@@ -42,6 +42,8 @@ public struct LoadOptions: Hashable, Sendable {
     public var seed: UInt64
     /// Seconds after which an operation counts as an error.
     public var timeoutSeconds: Double
+    /// The namespace of the memories. It must need no escaping in JSON or in a query.
+    public var namespace = "load"
 
     public static let clientsMax = 4096
     public static let sizeBytesMax = 65_536
@@ -73,6 +75,10 @@ public struct LoadOptions: Hashable, Sendable {
             if !isRight { throw ToolError(text) }
         }
         try require(!endpoints.isEmpty, "--endpoints must name at least one node")
+        try require(
+            !namespace.isEmpty
+                && namespace.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/-_".contains($0)) },
+            "--namespace may contain only letters, digits, '/', '-' and '_'")
         try require(
             (1...LoadOptions.clientsMax).contains(clients),
             "--clients must be 1 to \(LoadOptions.clientsMax) (got \(clients))")

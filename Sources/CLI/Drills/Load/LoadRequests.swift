@@ -19,8 +19,6 @@ struct SeededGenerator: RandomNumberGenerator, Sendable {
 /// The load generator shares its cores with the nodes that it measures and must be cheap, so requests are written
 /// directly into byte buffers.
 struct LoadRequests {
-    static let namespace = "load"
-
     private let options: LoadOptions
     private let endpoint: Endpoint
     /// The ids to read. Only `getMemory` uses them.
@@ -85,7 +83,9 @@ struct LoadRequests {
         body.reserveCapacity(options.sizeBytes + 96)
         body.append(contentsOf: #"{"content":""#.utf8)
         appendWords(to: &body, bytes: options.sizeBytes)
-        body.append(contentsOf: #"","namespace":"load","title":"t"#.utf8)
+        body.append(contentsOf: #"","namespace":""#.utf8)
+        body.append(contentsOf: options.namespace.utf8)
+        body.append(contentsOf: #"","title":"t"#.utf8)
         body.append(contentsOf: String(key).utf8)
         for _ in 0..<options.titleWords {
             body.append(UInt8(ascii: " "))

@@ -84,10 +84,12 @@ enum MembershipRoutes {
     }
 
     private static func addition(_ body: inout ClusterBody) throws(APIFailure) -> MembershipPlan.Addition {
-        MembershipPlan.Addition(
+        var addition = MembershipPlan.Addition(
             id: try body.id("id"), address: try body.address("address"),
             priority: try body.priority("priority") ?? MembershipPlan.priorityDefault,
             isLearner: try body.flag("learner"), replaces: try body.id("replaces"))
+        addition.region = try body.text("region")
+        return addition
     }
 
     static func document(_ view: MembershipView) -> JSONValue {
@@ -123,6 +125,11 @@ enum MembershipRoutes {
         object["priority"] = .integer(Int64(member.priority))
         if let replaced = member.replaces { object["replaces"] = .number(replaced) }
         object["role"] = .string(member.role.rawValue)
+        if let site = member.site {
+            object["region"] = .nullable(site.region)
+            object["zone"] = .nullable(site.zone)
+            object["url"] = .nullable(site.url)
+        }
         return .object(object)
     }
 }

@@ -49,6 +49,7 @@ enum NodeRoutes {
             "silent": .array(health.silent.map { JSONValue.number($0) }), "state": .string(health.state.rawValue),
             "summary": .string(health.summary), "voters": .count(health.voters),
             "voters_alive": health.margin.map { JSONValue.count($0.votersAlive) } ?? .null,
+            "zone_warning": .nullable(health.zoneWarning),
         ]
     }
 

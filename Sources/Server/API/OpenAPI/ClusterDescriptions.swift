@@ -10,6 +10,8 @@ enum ClusterDescriptions {
         "match_index": .count.orNull.described("Reported only by the leader."),
         "lag_entries": .count.orNull, "last_contact_ms": .count.orNull,
         "alive?": .flag.orNull.described("Whether the member responds to the leader. Every node reports it."),
+        "region?": .text.orNull, "zone?": .text.orNull,
+        "url?": .text.orNull.described("The base URL at which other shards reach the member."),
     ]).named("Member")
 
     private static let membership = Shape.object([
@@ -27,6 +29,7 @@ enum ClusterDescriptions {
     private static let addition = Shape.object([
         "address": .text.described("The host:port of the node's Raft listener."), "id?": .count, "priority?": priority,
         "learner?": .flag, "replaces?": .count,
+        "region?": .text.described("Needed if the cluster stores a subtree that is bound to regions."),
     ]).named("NewMember")
 
     private static let plan = wait.adding([

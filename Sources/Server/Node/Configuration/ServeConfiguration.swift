@@ -56,6 +56,8 @@ public struct ServeConfiguration: Sendable {
     /// The client certificate presented to `https` peers, and the CA that verifies them.
     public var peerCertificates = PeerCertificates()
     public var auth = AuthOptions()
+    public var site = SiteOptions()
+    public var sharedIndex: SharedIndexOptions?
 
     public var nodeID: UInt64 { bootstrap.nodeID }
     public var clusterName: String { bootstrap.clusterName }

@@ -34,7 +34,7 @@ extension ReplicatedMemoryService {
         let core = await withCheckedContinuation { continuation in
             node.currentStatus { continuation.resume(returning: $0) }
         }
-        let membership = MembershipState(core, tickMilliseconds: context.tickMilliseconds)
+        let membership = MembershipState(core, tickMilliseconds: context.tickMilliseconds, sites: store.sites())
         let view = membership.view(clusterName: context.clusterName, nodeID: context.nodeID)
         let own = NodeID(context.nodeID)
         let ownRole = view.member(context.nodeID)?.role.rawValue

@@ -1,4 +1,5 @@
 import Raft
+import StateMachine
 
 /// The node operations that `MembershipService` needs, as a protocol so that the service can be tested without a node.
 ///
@@ -16,6 +17,7 @@ protocol MembershipBackend: Sendable {
 
 struct NodeMembershipBackend: MembershipBackend {
     let node: RaftNode
+    let store: MemoryStore
     let clock: any Clock
     let tickMilliseconds: UInt64
     /// The polling interval: much shorter than an election, and much longer than reading the Raft core's status.
@@ -25,7 +27,7 @@ struct NodeMembershipBackend: MembershipBackend {
         let core = await withCheckedContinuation { continuation in
             node.currentStatus { continuation.resume(returning: $0) }
         }
-        return MembershipState(core, tickMilliseconds: tickMilliseconds)
+        return MembershipState(core, tickMilliseconds: tickMilliseconds, sites: store.sites())
     }
 
     func barrier(timeoutMilliseconds: Int) async -> ReadResult {
@@ -56,7 +58,7 @@ struct NodeMembershipBackend: MembershipBackend {
 }
 
 extension MembershipState {
-    init(_ core: CoreStatus, tickMilliseconds: UInt64) {
+    init(_ core: CoreStatus, tickMilliseconds: UInt64, sites: Sites = Sites()) {
         self.init(
             configuration: core.configuration, term: core.term.rawValue, leaderID: core.leader?.rawValue,
             lastIndex: core.lastIndex.rawValue,
@@ -64,6 +66,6 @@ extension MembershipState {
                 Progress(
                     id: $0.peer.rawValue, matchIndex: $0.match.rawValue,
                     silentMilliseconds: UInt64(max(0, $0.silentTicks)) * tickMilliseconds)
-            }, silent: core.silentMembers)
+            }, silent: core.silentMembers, sites: sites)
     }
 }

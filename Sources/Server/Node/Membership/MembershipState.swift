@@ -1,5 +1,6 @@
 import Raft
 import Service
+import StateMachine
 
 /// The local Raft core's view of the cluster's members at one moment. It converts to a `MembershipView` without
 /// contacting other nodes.
@@ -17,8 +18,15 @@ struct MembershipState: Hashable, Sendable {
     var progress: [Progress]
     /// The members that do not respond to the leader, or nil if this node does not know them.
     var silent: [NodeID]?
+    var sites = Sites()
 
     var health: ClusterHealth {
+        var health = availability
+        health.zoneWarning = NodeSite.zoneWarning(voters: configuration.voters.map { sites[$0.rawValue] })
+        return health
+    }
+
+    private var availability: ClusterHealth {
         let voters = configuration.voters
         guard leaderID != nil else { return ClusterHealth(.unavailable, voters: voters.count) }
         guard let silent = silent?.filter(configuration.isMember), !voters.isEmpty else {
@@ -48,6 +56,7 @@ struct MembershipState: Hashable, Sendable {
             id: id, address: member.address, role: configuration.role(member), priority: member.priority,
             incarnation: member.incarnation)
         view.isAlive = silent.map { !$0.contains(member.id) }
+        view.site = sites[id]
         if view.role == .joining { view.replaces = member.replaces?.rawValue }
         if let known = progress.first(where: { $0.id == id }) {
             view.matchIndex = known.matchIndex

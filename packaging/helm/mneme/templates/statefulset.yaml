@@ -2,6 +2,7 @@
 {{- $name := include "mneme.name" . }}
 {{- $domain := include "mneme.domain" . }}
 {{- $restore := .Values.restore | default dict }}
+{{- $site := .Values.site | default dict }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -73,6 +74,19 @@ spec:
             {{- if .Values.tlsSecret }}
             - --certs=/etc/mneme/certs/node-$(POD_NUMBER)
             {{- end }}
+            {{- with $site.region }}
+            - --region={{ . }}
+            {{- end }}
+            {{- if $site.zoneLabel }}
+            - --zone
+            - $(POD_ZONE)
+            {{- end }}
+            {{- with $site.seeds }}
+            - {{ printf "--seeds=%s" (join "," .) | quote }}
+            {{- end }}
+            {{- with $site.advertiseUrl }}
+            - {{ printf "--advertise-url=%s" . | quote }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -81,6 +95,12 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            {{- with $site.zoneLabel }}
+            - name: POD_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['{{ . }}']
+            {{- end }}
             # The remaining variables are used for joining and by `kubectl exec POD -- mneme …`.
             - name: MNEME_ENDPOINTS
               value: {{ include "mneme.endpoints" . }}
