@@ -6,7 +6,7 @@ import signal
 import subprocess
 import unittest
 
-from servers import PASSWORD, IndexTest, until
+from servers import PASSWORD, ROOT, IndexTest, until
 
 TITLES = "SELECT string_agg(title, ' ' ORDER BY title) FROM mneme.memories"
 
@@ -14,6 +14,13 @@ TITLES = "SELECT string_agg(title, ' ' ORDER BY title) FROM mneme.memories"
 class Rows(IndexTest):
     def test_the_manuals_recipe_reaches_a_join(self) -> None:
         self.assertRegex(self.recipe(self.node(), "A first join"), r"Dana +\| We deploy on Tuesdays")
+
+    def test_the_deployment_recipe_queries_two_clusters(self) -> None:
+        page = (ROOT / "docs/operations/deployments.md").read_text()
+        script = page.split("\n## Clusters with a shared index\n")[1].split("```sh\n")[1].split("```")[0]
+        for machine in (1, 2):
+            script = script.replace(f"10.0.0.{machine}:9077", self.node().endpoint)
+        self.assertRegex(self.shell(script), r"engineering +\| The billing release .*\n sales +\| Acme waits")
 
     def test_awkward_values_arrive_and_are_found(self) -> None:
         node = self.node()

@@ -197,7 +197,11 @@ class IndexTest(unittest.TestCase):
         """Runs the manual's shell blocks from the start through this section, and returns their output."""
         before, after = (ROOT / "docs/operations/postgres.md").read_text().split(f"\n## {last_section}\n")
         blocks = re.findall(r"```sh\n(.*?)```", before + after.split("\n## ")[0], re.DOTALL)
-        shell = Process(self.postgres, "bash", "-ec", "".join(blocks), MNEME_ENDPOINTS=node.endpoint)
+        return self.shell("".join(blocks), MNEME_ENDPOINTS=node.endpoint)
+
+    def shell(self, script: str, **variables: str) -> str:
+        """Runs a script, whose background jobs last until the end of the test, and returns its output."""
+        shell = Process(self.postgres, "bash", "-ec", script, **variables)
         self.addCleanup(shell.kill)
         self.assertEqual(shell.child.wait(120), 0, shell.log())
         return shell.log()
