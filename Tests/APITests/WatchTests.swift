@@ -12,7 +12,7 @@ import Testing
 /// `GET /api/v2/watch` sends each visible change once and in order, or says why it cannot.
 @Suite(.timeLimit(.minutes(2))) struct WatchTests {
     /// Consumes a stream in the background.
-    private final class Reader: Sendable {
+    final class Reader: Sendable {
         private final class Text: Sendable { let value = Mutex("") }
         private let text = Text()
         private let task: Task<Void, any Error>

@@ -41,8 +41,6 @@ public struct Importer: Sendable {
             self.skipped = skipped
         }
     }
-    /// The fields that refer to a memory by id.
-    private static let references = ["source_id", "target_id", "entity_id", "standard_id", "memory_id"]
     /// The most rows that a node accepts in one batch. Large batches are cheaper: each is one transaction, and a small
     /// one rewrites a page of every index for nearly every row.
     private static let rowsMax = 1_000
@@ -85,15 +83,20 @@ public struct Importer: Sendable {
         var report = Report(leftOut: source.leftOut)
         report.warnings = source.warnings
         var merged: [[UInt8]: String] = [:]
+        var splitter = ImportSplitter(client)
         let run = String(UInt64.random(in: 0...UInt64.max), radix: 16)
         for (table, total) in source.counts {
             var sent = 0
             while true {
                 let rows = try source.next(table, limit: Self.rowsMax)
                 if rows.isEmpty { break }
-                for batch in Self.batches(Self.remapIDs(rows, merged)) {
+                let groups = try await splitter.split(Self.remapIDs(rows, merged), of: table, &report)
+                for batch in groups.flatMap({ Self.batches($0.rows, for: $0.shard) }) {
                     let key = "import-\(run)-\(table.rawValue)-\(sent)"
-                    for (id, into) in try await send(table, batch, key: key, &report) { merged[Array(id.utf8)] = into }
+                    for (id, into) in try await send(table, batch, key: key, &report) {
+                        merged[Array(id.utf8)] = into
+                        splitter.note(id, mergedInto: into)
+                    }
                     sent += batch.rowCount
                     progress(table.rawValue, sent, total)
                 }
@@ -109,7 +112,7 @@ public struct Importer: Sendable {
         guard !merged.isEmpty else { return rows }
         return rows.map { row in
             guard var object = row.objectValue else { return row }
-            for key in references {
+            for key in ImportSplitter.references {
                 if let id = object[key]?.stringValue, let into = merged[Array(id.utf8)] { object[key] = .string(into) }
             }
             return .object(object)
@@ -118,20 +121,21 @@ public struct Importer: Sendable {
 
     /// The encoded rows of one request.
     private struct Batch {
+        var shard: String?
         var rowCount = 0
         /// The rows as JSON, separated by commas.
         var rows: [UInt8] = []
     }
 
     /// Splits rows into batches of at most `bytesMax` bytes. A larger row gets a batch of its own.
-    private static func batches(_ rows: [JSONValue]) -> [Batch] {
+    private static func batches(_ rows: [JSONValue], for shard: String?) -> [Batch] {
         var batches: [Batch] = []
-        var current = Batch()
+        var current = Batch(shard: shard)
         for row in rows {
             let bytes = row.encoded()
             if current.rowCount > 0, current.rows.count + bytes.count > bytesMax {
                 batches.append(current)
-                current = Batch()
+                current = Batch(shard: shard)
             }
             if current.rowCount > 0 { current.rows.append(UInt8(ascii: ",")) }
             current.rows += bytes
@@ -164,7 +168,10 @@ public struct Importer: Sendable {
         // A node that does not know records then refuses them, instead of ignoring them.
         if table == .records { body += #","format_version":3"#.utf8 }
         body += "}".utf8
-        let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
+        let request = ClientRequest(
+            method: "POST", target: "/cluster/v1/import",
+            headers: batch.shard.map { [ClientRequest.Header("X-Mneme-Shard", $0)] } ?? [], body: body,
+            idempotencyKey: key)
         let result: MemoryClient.Answer
         do {
             result = try await sendWithinLimits(request)
@@ -185,7 +192,7 @@ public struct Importer: Sendable {
             report.links += value["links"]?.integerValue ?? 0
             report.add(value)
             let errors = value["errors"]?.arrayValue?.compactMap(\.stringValue) ?? []
-            report.errors += errors.prefix(max(0, Self.linesMax - report.errors.count))
+            for error in errors { report.add(error: error) }
             let merged = value["merged"]?.objectValue?.members ?? []
             return merged.compactMap { member in member.value.stringValue.map { (member.key, $0) } }
         } catch {
@@ -195,6 +202,8 @@ public struct Importer: Sendable {
 }
 
 extension Importer.Report {
+    mutating func add(error: String) { if errors.count < Importer.linesMax { errors.append(error) } }
+
     /// Adds the counts and notes of one response.
     fileprivate mutating func add(_ result: JSONValue) {
         if let counted = result["records"] { records = Self.sum(records, counted) }

@@ -103,16 +103,14 @@ struct Invocation: Sendable {
         try await expanding(id) { try await store.find(id)?["memory"]?.string("id") ?? id }
     }
 
-    /// Expands the `id` argument among the rows of a list route, for items that the API cannot look up by prefix.
+    /// Expands the `id` argument among the rows of a list, for items that the API cannot look up by prefix.
     /// - Parameter isFullID: recognizes a full id that is not in the list, which is then not expanded.
     func listedID(
-        in store: StoreClient, _ path: String, _ key: String, _ query: [(String, String?)] = [],
-        isFullID: (String) async throws -> Bool = { _ in false }
+        among rows: () async throws -> [JSONValue], isFullID: (String) async throws -> Bool = { _ in false }
     ) async throws -> String {
         try await expanding(text("id")) {
             if try await isFullID(text("id")) { return text("id") }
-            let rows = try await store.rows(path, key, query, limit: .max)
-            return try MemoryInput.expand(text("id"), among: rows.map { $0.string("id") })
+            return try await MemoryInput.expand(text("id"), among: rows().map { $0.string("id") })
         }
     }
 

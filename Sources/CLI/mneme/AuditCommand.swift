@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
+import Posix
 
 /// `mneme audit`: prints the audit log.
 struct AuditCommand: AsyncParsableCommand {
@@ -41,7 +42,11 @@ struct AuditCommand: AsyncParsableCommand {
             if fullID != id { page = try await fetch(cluster, id: fullID, before: before, limit: limit) }
         }
         if client.json { return print(page.text) }
-        let columns = ["index", "at", "agent_id", "key", "address", "kind", "detail", "namespace", "id", "other"]
+        let isFleet = page["changes"]?.arrayValue?.first?["shard"] != nil
+        let columns =
+            (isFleet ? ["shard"] : []) + [
+                "index", "at", "agent_id", "key", "address", "kind", "detail", "namespace", "id", "other",
+            ]
         var table = TextTable(columns.map { ($0.uppercased(), .left) })
         for change in page["changes"]?.arrayValue ?? [] { table.add(columns.map(change.cell)) }
         print(block: table.text)
@@ -66,7 +71,43 @@ struct AuditCommand: AsyncParsableCommand {
         return Array(ids)
     }
 
+    /// Each shard of a fleet has its own audit log. Their pages are merged by time, and the cursor lists one for each
+    /// shard that has more, as in `s1:120,s2:`.
     private func fetch(_ cluster: MemoryClient, id: String?, before: String?, limit: Int) async throws -> JSONValue {
+        let cursors = before?.split(separator: ",").map { $0.split(separator: ":", omittingEmptySubsequences: false) }
+        let parts = try await cluster.onEachShard { shard -> (shard: MemoryClient, cursor: String?, page: JSONValue) in
+            guard let name = shard.options.shard else { return (shard, nil, try await page(shard, id, before, limit)) }
+            guard cursors?.allSatisfy({ $0.count == 2 }) != false else {
+                throw ToolError("--before is not a cursor of this fleet; use the one that `mneme audit` printed")
+            }
+            let cursor = cursors?.first { $0[0] == name }.map { String($0[1]) }
+            if cursors != nil, cursor == nil { return (shard, nil, [:]) }
+            return (shard, cursor, try await page(shard, id, cursor == "" ? nil : cursor, limit))
+        }
+        if let only = parts.first, only.shard.options.shard == nil { return only.page }
+        let all = parts.flatMap { part in
+            (part.page["changes"]?.arrayValue ?? []).map { $0.adding("shard", .nullable(part.shard.options.shard)) }
+        }
+        let shown = all.sorted { $0.cell("at") > $1.cell("at") }.prefix(limit)
+        var next: [String] = []
+        for part in parts {
+            let name = part.shard.options.shard ?? ""
+            let count = shown.count { $0.cell("shard") == name }
+            var cursor = part.page["next"]?.stringValue
+            if count < part.page["changes"]?.arrayValue?.count ?? 0 {
+                let start = part.cursor == "" ? nil : part.cursor
+                cursor = count == 0 ? start ?? "" : try await page(part.shard, id, start, count)["next"]?.stringValue
+            }
+            if let cursor { next.append("\(name):\(cursor)") }
+        }
+        return [
+            "changes": .array(Array(shown)), "count": .count(shown.count),
+            "next": next.isEmpty ? .null : .string(next.joined(separator: ",")),
+        ]
+    }
+
+    private func page(_ cluster: MemoryClient, _ id: String?, _ before: String?, _ limit: Int) async throws -> JSONValue
+    {
         var query = QueryString()
         let filters: KeyValuePairs<String, String?> = [
             "agent_id": agent, "key": key, "id": id, "namespace": namespace, "since": since, "until": until,

@@ -32,7 +32,10 @@ struct EraseSubcommand: AsyncParsableCommand {
 
     func run() async throws {
         let cluster = try await erasure.connect()
-        if status { return await erasure.show(try await cluster.erasures(), cluster, isStatus: true) }
+        if status {
+            let reports = try await cluster.onEachShard { try await $0.erasures() }
+            return await erasure.show(Array(reports.joined()), cluster, isStatus: true)
+        }
         for id in ids where erasure.asks {
             let memory = try await cluster.memory(id: id)?.memory
             Console.error(memory.map { "\($0.id)  \($0.namespace)  \($0.title)" } ?? "\(id)  (not a live memory)")
@@ -89,18 +92,28 @@ struct ErasureArguments: ParsableArguments {
 
     /// Waits for erasures that have started and prints their state. It fails if they do not finish in time.
     func follow(_ started: [ErasureReport], _ cluster: MemoryClient) async throws {
-        let reports = isWaiting ? try await waitUntilComplete(started, cluster) : started
+        var reports = started
+        if isWaiting {
+            let start = ContinuousClock.now
+            for report in Self.newest(started) { try await waitUntilComplete(report, cluster, since: start) }
+            for index in reports.indices { reports[index] = try await cluster.progress(of: reports[index]) }
+        }
         if !reports.isEmpty { await show(reports, cluster, isStatus: false) }
         if isWaiting, !reports.allSatisfy(\.isComplete) { throw ExitCode(ExitStatus.failure) }
     }
 
-    /// Polls the newest erasure, because a node that has finished it has finished the earlier ones too.
-    private func waitUntilComplete(_ reports: [ErasureReport], _ cluster: MemoryClient) async throws -> [ErasureReport]
-    {
-        guard var newest = reports.max(by: { $0.number < $1.number }) else { return [] }
+    /// Returns the newest erasure of each shard. A node that has finished it has finished the earlier ones too.
+    private static func newest(_ reports: [ErasureReport]) -> [ErasureReport] {
+        Dictionary(grouping: reports) { $0.shard ?? "" }.sorted { $0.key < $1.key }
+            .compactMap { $0.value.max { $0.number < $1.number } }
+    }
+
+    private func waitUntilComplete(
+        _ report: ErasureReport, _ cluster: MemoryClient, since start: ContinuousClock.Instant
+    ) async throws {
+        var newest = report
         let progress = ProgressLine()
         defer { progress.finish() }
-        let start = ContinuousClock.now
         var noted: [String] = []
         while !newest.isComplete, ContinuousClock.now < start + .seconds(wait) {
             progress.show(
@@ -112,17 +125,14 @@ struct ErasureArguments: ParsableArguments {
                 noted = reasons
             }
             try await Task.sleep(for: .milliseconds(250))
-            newest = try await cluster.erasure(newest.number)
+            newest = try await cluster.progress(of: newest)
         }
-        var current: [ErasureReport] = []
-        for report in reports { current.append(try await cluster.erasure(report.number)) }
-        return current
     }
 
     /// Returns one line for each member that has not finished.
     private func reasons(_ report: ErasureReport, _ cluster: MemoryClient) async -> [String] {
         // Without the leader's view, a member that is down is described by its own last report.
-        let members = try? await cluster.members(fromLeader: true)
+        let members = try? await cluster.confined(to: report.shard).members(fromLeader: true)
         return report.nodes.filter { !$0.isDone }.map { node in
             guard let members, members.nodeID == members.leaderID, node.id != members.nodeID,
                 members.member(node.id)?.lastContactMilliseconds ?? .max >= Self.silenceMilliseconds
@@ -133,14 +143,20 @@ struct ErasureArguments: ParsableArguments {
 
     func show(_ reports: [ErasureReport], _ cluster: MemoryClient, isStatus: Bool) async {
         guard !client.json else {
-            let document: JSONValue = ["erasures": .array(reports.map(\.document))]
+            let document: JSONValue = [
+                "erasures": .array(reports.map { $0.document.adding("shard", $0.shard.map(JSONValue.string)) })
+            ]
             return print(document.text)
         }
         if reports.isEmpty { print("nothing has been erased") }
         for report in reports {
-            print("\(report.isComplete ? "erased" : "erasing"): \(report.id) (erasure \(report.number), \(report.at))")
+            let number = "\(report.number)" + (report.shard.map { " of shard \($0)" } ?? "")
+            print("\(report.isComplete ? "erased" : "erasing"): \(report.id) (erasure \(number), \(report.at))")
         }
-        guard let newest = reports.max(by: { $0.number < $1.number }) else { return }
+        for newest in Self.newest(reports) { await showRemainder(of: newest, cluster, isStatus: isStatus) }
+    }
+
+    private func showRemainder(of newest: ErasureReport, _ cluster: MemoryClient, isStatus: Bool) async {
         if !newest.isComplete {
             if isStatus || isWaiting { for reason in await reasons(newest, cluster) { print("  \(reason)") } }
             if !isStatus { print("The nodes continue on their own; `mneme erase --status` shows the progress.") }

@@ -112,8 +112,16 @@ struct RetentionSubcommand: AsyncParsableCommand {
         body["outcome_bytes"] = outcomeBytes.map(JSONValue.integer)
         body["stream_changes"] = streamChanges.map(JSONValue.integer)
         let isChange = body.count > 0
-        let limits = try await client.memoryClient().document(
-            isChange ? "PUT" : "GET", "/api/v2/retention", body: isChange ? body : nil)
+        let shards = try await client.memoryClient().onEachShard { shard in
+            let limits = try await shard.document(
+                isChange ? "PUT" : "GET", "/api/v2/retention", body: isChange ? body : nil)
+            return (name: shard.options.shard, limits: limits)
+        }
+        guard let (name, limits) = shards.first else { return }
+        for other in shards where other.limits != limits {
+            Console.error(
+                "note: these are the limits of shard \(name ?? ""); \(other.name ?? "") has \(other.limits.text)")
+        }
         if client.json { return print(limits.text) }
         func span(_ name: String) -> String { TimeSpan.text(seconds: limits[name]?.integerValue ?? 0) }
         print("earlier texts: \(span("history_secs")), and \(limits.cell("namespace_bytes")) bytes per namespace")

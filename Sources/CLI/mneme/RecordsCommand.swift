@@ -146,8 +146,12 @@ struct RecordsCommand: ParsableCommand {
             let subject = key.map { "the record '\($0)'" } ?? "all records"
             try erasure.confirm("Erase \(subject) in \(space.text)\(subtree ? " and below it" : "")?")
             let selection: JSONValue = [subtree ? "prefix" : "space": space.json]
-            let report = try await cluster.eraseRecords(selection.adding("key", key.map(JSONValue.string)))
-            try await erasure.follow([report], cluster)
+            let erase = { (client: MemoryClient) in
+                try await client.eraseRecords(selection.adding("key", key.map(JSONValue.string)))
+            }
+            let prefix = space.labels.joined(separator: "/")
+            let reports = subtree ? try await cluster.onEachShard(within: prefix, erase) : [try await erase(cluster)]
+            try await erasure.follow(reports, cluster)
         }
     }
 

@@ -32,7 +32,7 @@ struct UndoCommand: AsyncParsableCommand {
 
     func run() async throws {
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-        var steps = try await plan(cluster)
+        var steps = Array(try await cluster.onEachShard(within: namespace, plan).joined())
         let count = steps.count { $0["action"] != "skip" }
         if !client.json { show(steps, count: count) }
         let executes = count > 0 && !dryRun && (yes || confirms(count))

@@ -29,6 +29,8 @@ public struct ClientOptions: Hashable, Sendable {
     /// A lease as `NAME/TOKEN`, sent as `If-Lease`. Writes then take effect only while it is held. It defaults to
     /// `MNEME_LEASE`, and `HeldLease.guarding` overrides it.
     public var ifLease = getenv(ClientOptions.leaseVariable).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
+    /// The only shard of a fleet that serves the requests, sent as `X-Mneme-Shard`.
+    package var shard: String?
 
     /// Creates options. `apiKey` defaults to `MNEME_API_KEY`, and surrounding whitespace is removed from it.
     public init(

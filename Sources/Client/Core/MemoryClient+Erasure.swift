@@ -23,6 +23,8 @@ public struct ErasureReport: Hashable, Sendable {
     /// Whether every current member has removed the text from its files.
     public var isComplete: Bool
     public var nodes: [Node]
+    /// In a fleet, the shard that erases. Each shard has its own numbers and members.
+    public var shard: String?
     /// The response as the server sent it.
     public var document: JSONValue
 }
@@ -51,7 +53,12 @@ extension MemoryClient {
         return try erasureReport(.object(try object(result)), in: result)
     }
 
-    /// Returns the current progress of an erasure.
+    /// Returns the current progress of an erasure, also in a fleet.
+    public func progress(of report: ErasureReport) async throws(ClientError) -> ErasureReport {
+        try await confined(to: report.shard).erasure(report.number)
+    }
+
+    /// Returns the current progress of an erasure in one cluster.
     public func erasure(_ number: UInt64) async throws(ClientError) -> ErasureReport {
         let result = try await send(ClientRequest(method: "GET", target: "/api/v2/erasures/\(number)"))
         return try erasureReport(.object(try object(result)), in: result)
@@ -78,7 +85,8 @@ extension MemoryClient {
         var reader = FieldReader(value: document)
         let report = ErasureReport(
             number: reader.number("erasure"), id: reader.text("id"), at: reader.text("at"),
-            isComplete: document["complete"] == .bool(true), nodes: nodes, document: document)
+            isComplete: document["complete"] == .bool(true), nodes: nodes,
+            shard: result.response.header("x-mneme-shard"), document: document)
         if let field = reader.badField { throw unexpectedResponse(result, "no valid '\(field)'") }
         return report
     }

@@ -147,7 +147,7 @@ extension ClientRequest {
     /// must work after another lease has ended.
     private static let unguardedPaths = [
         "/api/v1/recall", "/api/v1/check_duplicate", "/api/v1/kg/query", "/api/v1/session/start", leasesPath,
-        "/api/v2/read", "/api/v2/spaces",
+        "/api/v2/read", "/api/v2/spaces", "/api/v2/owners",
     ]
 
     /// Adds `If-Lease` to a write, if there is a condition.

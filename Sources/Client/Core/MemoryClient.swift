@@ -154,6 +154,7 @@ public actor MemoryClient {
         var request = request
         if let agentID = options.agentID { request.headers.append(ClientRequest.Header("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
+        if let shard = options.shard { request.headers.append(ClientRequest.Header("X-Mneme-Shard", shard)) }
         if let trace = TraceHeaders.current ?? options.trace { request.headers += trace.headers }
         request.addLeaseCondition(HeldLease.current ?? options.ifLease)
         return try request.prepared(for: endpoint)

@@ -49,6 +49,7 @@ struct PageCursor: Hashable {
         keys = [first, .string(order == .expiry ? memory.expiresAt ?? "" : memory.updatedAt), .string(memory.id)]
     }
     init(after row: ArchivedMemory) { keys = [.string(row.archivedAt), .string(row.memory.id)] }
+    init(_ position: TimePosition) { keys = [.string(position.time), .string(position.id)] }
     init(after action: PendingAction) { keys = [.integer(action.number)] }
 
     func memoryPosition() throws(APIFailure) -> ListPosition {

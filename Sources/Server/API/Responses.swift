@@ -6,7 +6,8 @@ import Operations
 /// Converts the results and errors of operations into HTTP status codes, headers and JSON bodies.
 extension APIResponse {
     init(_ status: Int, _ body: JSONValue, at stamp: StateStamp? = nil) {
-        self.init(status, json: body.encoded(), at: stamp)
+        let pending = stamp?.pendingShards.map { body.adding("pending_shards", .strings($0)) }
+        self.init(pending == nil ? status : 202, json: (pending ?? body).encoded(), at: stamp)
     }
 
     init(_ status: Int, json: [UInt8], at stamp: StateStamp?) {
@@ -25,6 +26,9 @@ extension APIResponse {
             self = APIResponse(409, ["error": .string(text), "holder": .string(holder)])
         case (.conflict(let text), .refused(.leaseEnded, let lease)?):
             self = APIResponse(409, ["error": .string(text), "lease": .string(lease)])
+        case (.notAdmitted, .refused(.notAdmitted, let problem)?) where !problem.isEmpty:
+            self = APIFailure.error(401, "\(OperationError.unauthenticatedMessage): \(problem)").response
+            add("www-authenticate", #"Bearer error="invalid_token""#)
         default: self = Self.failure(error.reason).response
         }
         addStampHeaders(error.stamp)
@@ -35,7 +39,7 @@ extension APIResponse {
     mutating func addStampHeaders(_ stamp: StateStamp?) {
         guard let stamp else { return }
         add("x-mneme-applied-index", String(stamp.appliedIndex))
-        if let position = stamp.position { add("x-mneme-position", position.description) }
+        if let position = stamp.positionText { add("x-mneme-position", position) }
         if stamp.isStale { add(APIFailure.ageHeader, stamp.ageMilliseconds.map { String($0) } ?? "unknown") }
     }
 
@@ -66,6 +70,10 @@ extension APIResponse {
         case .quorumNotMet(let quorum, let reason): return .quorumNotMet(quorum, reason: reason)
         case .service(let error): return APIFailure(error)
         case .cluster(let refusal): return APIFailure(refusal)
+        case .elsewhere, .moving: return APIFailure(ServiceError.unavailable(reason: OperationError.movingText))
+        case .severalShards(let shards):
+            let text = OperationError.text(severalShards: shards)
+            return APIFailure(response: APIResponse(400, ["error": .string(text), "shards": .strings(shards)]))
         case .recordConflict(let step, let version):
             let state = version.map { "has version \($0)" } ?? "does not exist"
             let text = "the condition of steps[\(step)] failed, so nothing was written: its record \(state)"

@@ -10,7 +10,9 @@ import Operations
 ///    `Route.all` includes its array. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
 /// 3. Add a `RouteDescription` with the same method and path in `API/OpenAPI`. `OpenAPITests` fails without one.
 /// 4. List it in `docs/reference/permissions.md`, and call it in `Tests/Integration/ExternalTools/openapi.py`.
-/// 5. Run `make openapi` to regenerate `docs/openapi.json`.
+/// 5. If one shard of a fleet must serve it, begin its operation with a check from `Operations/Fleet/Ownership.swift`.
+///    List it in the table of `docs/reference/fleet-routing.md`.
+/// 6. Run `make openapi` to regenerate `docs/openapi.json`.
 ///
 /// `MemoryAPI` authenticates the caller and checks `access` before it calls the handler.
 struct Route: Sendable {
@@ -38,6 +40,7 @@ struct Route: Sendable {
         self.method = method
         self.pattern = pattern
         self.access = access
+        let handler = access == .read ? Self.reportingMissingShards(handler) : handler
         // Apply the `as_agent` query parameter here for all routes, so that no handler can forget it.
         self.handler = { call in
             guard let namespace = try call.query.text("as_agent") else { return try await handler(call) }
@@ -59,6 +62,9 @@ struct Route: Sendable {
 
     var label: String { "\(method) \(pattern)" }
 
+    /// Whether serving a request twice is harmless.
+    var isRead: Bool { method == "GET" || access == .read }
+
     /// Whether all changes of the route are log commands, which apply can check against `If-Lease`.
     var honorsLease: Bool { optionHeaders == .idempotency || (method != "GET" && [.write, .sync].contains(access)) }
 
@@ -75,15 +81,16 @@ struct Route: Sendable {
             ApprovalRoutes.all, MessageRoutes.all, TransferRoutes.all, SyncRoutes.all,
         ].joined())
 
-    /// All routes except the MCP route, which `MemoryAPI` adds.
+    /// All routes except those for MCP and for calls between shards, which `MemoryAPI` adds.
     static let all = Array(
         [
             compatible, MessageRoutes.sdkOnly, TransferRoutes.databaseImport, NodeRoutes.all, ProbeRoutes.all,
             ModelRoutes.all,
             MembershipRoutes.all,
-            BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, HistoryRoutes.all,
-            WatchRoutes.all, FeedRoutes.all, RecordRoutes.all,
+            BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, SubtreeRoutes.all,
+            HistoryRoutes.all,
+            WatchRoutes.all, FleetRoutes.all, ShardRoutes.all, FeedRoutes.all, RecordRoutes.all,
             ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
-            OpenAPIDocument.routes,
+            MoveRoutes.all, OpenAPIDocument.routes,
         ].joined())
 }

@@ -34,7 +34,7 @@ extension RouteCall {
             throw .badRequest(
                 "unknown field '\(Validation.shortened(key))' in the \(location), so nothing was done\(hint)")
         }
-        for key in query.keys { try check(key, inQuery, "query") }
+        for key in query.keys where !isPartialOption(key) { try check(key, inQuery, "query") }
         let isBlank = !request.bodyExceedsLimit && (request.body.isEmpty || request.body.elementsEqual("{}".utf8))
         var sent: JSONValue = needsBody || !isBlank ? try JSONBody.json(request) : [:]
         if sent.isNull, !needsBody { sent = [:] }

@@ -184,7 +184,7 @@ extension StoreReader {
         // Each store does its own garbage collection, purging and vote counting.
         case .expired, .purged, .erased, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
         // Federation covers only memories.
-        case .recordPut, .recordDeleted, .recalled: return []
+        case .recordPut, .recordDeleted, .recalled, .movedIn, .movedOut, .handover: return []
         }
     }
 }

@@ -36,8 +36,11 @@ public final class MCPHandler: Sendable {
             guard version == ProtocolVersion.withBatches, caller.idempotency == nil,
                 let batch = RPCBatch(parsing: http.body)
             else { return .json(400, error.reply(to: nil)) }
-            let replies = await batch.reply { request, _ in
-                request.id == nil ? nil : await self.handle(request, http, caller).body
+            let replies = await batch.reply { request, bytes in
+                // Each message may belong to another shard.
+                var single = http
+                single.body = bytes
+                return request.id == nil ? nil : await self.handle(request, single, caller).body
             }
             return replies.map { APIResponse.json(200, $0) } ?? APIResponse(status: 202)
         }
@@ -58,10 +61,14 @@ public final class MCPHandler: Sendable {
             if let result = try capabilities.result(of: request) {
                 return .json(200, capabilities.reply(to: request, result))
             }
-            if request.method == "subscriptions/listen" {
-                return try await listen(request, capabilities, caller, http.client)
+            let isRead = try request.method != "tools/call" || capabilities.tool(of: request).effect == .reads
+            let response = try await operations.serve(http, caller, isRead: isRead) {
+                try await serve(request, capabilities, $0, http.client)
             }
-            return .json(200, capabilities.reply(to: request, try await result(of: request, capabilities, caller)))
+            // Another shard checks the key before it reads the message, so its refusal is not in JSON-RPC.
+            guard [401, 503].contains(response.status) else { return response }
+            let reason = try JSONValue.parse(response.body)["error"]?.stringValue ?? "status \(response.status)"
+            throw CallFailure(reason, outcome: response.status == 503 ? .unavailable : .answered)
         } catch let error as RPCError {
             // Handshake-based protocol versions use status 200, because a 404 would mean that the session has ended.
             let status = !request.isStateless ? 200 : error.code == .unknownMethod ? 404 : 400
@@ -71,6 +78,18 @@ public final class MCPHandler: Sendable {
             var response = APIResponse.json(200, capabilities.reply(to: request, failure: failure.description))
             response.headers[MCPHeaders.outcome] = failure.outcome.rawValue
             return response
+        }
+    }
+
+    private func serve(
+        _ request: RPCMessage, _ capabilities: ServerCapabilities, _ caller: Caller, _ client: ClientPresence?
+    ) async throws -> APIResponse {
+        if request.method == "subscriptions/listen" { return try await listen(request, capabilities, caller, client) }
+        do {
+            return .json(200, capabilities.reply(to: request, try await result(of: request, capabilities, caller)))
+        } catch let failure as CallFailure {
+            if let routing = failure.routing { throw routing }
+            throw failure
         }
     }
 
@@ -91,8 +110,8 @@ public final class MCPHandler: Sendable {
         case "completion/complete": return try await resources.complete(request.parameters)
         case ResourceSubscription.method:
             let uris = try ResourceSubscription.watchable(request.parameters["uris"])
-            let (updated, last) = try await resources.updated(uris, after: request.parameters["after"]?.integerValue)
-            return ["last": .count(last), "updated": .strings(updated)]
+            let (updated, last) = try await resources.updated(uris, after: request.parameters["after"])
+            return ["last": last, "updated": .strings(updated)]
         default: throw request.unknownMethod
         }
     }
@@ -133,12 +152,14 @@ public final class MCPHandler: Sendable {
         let resources = ResourceReader(operations: operations, caller: caller.afterBarrier)
         let listener = try operations.listen(caller)
         var response = APIResponse.eventStream(startingWith: Self.event(subscription.acknowledgement))
-        response.stream = { body in
+        response.stream = { [operations] body in
             var position = start
             var nextBeat = ContinuousClock.now + Self.heartbeat
             while !subscription.uris.isEmpty, client?.isEnding != true {
-                let news = try await listener.wait { [nextBeat] in client?.isEnding == true || nextBeat <= .now }
-                if news.hasChanges {
+                // This node's stream does not show the changes of other shards, so in a fleet they are polled.
+                let due = operations.isInFleet ? .now + ResourceSubscription.interval : nextBeat
+                let news = try await listener.wait { client?.isEnding == true || due <= .now }
+                if news.hasChanges || operations.isInFleet {
                     let (updated, last) = try await resources.updated(subscription.uris, after: position)
                     position = last
                     for uri in updated { try await body.write(Self.event(subscription.updated(uri))) }

@@ -34,11 +34,29 @@ public struct Caller: Sendable {
     public var waitMillisecondsMax = Int.max
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var tracedIndexes: TracedIndexes?
+    /// The only shard of a fleet that serves the request (`X-Mneme-Shard`).
+    public var confinedShard: String?
+    /// Set for one shard's part of a gathered read, which fails unless the shard has this epoch in the state it reads.
+    var expectedEpoch: UInt64?
+    /// Whether a gathered read may leave out the shards that do not answer. It notes them in `missingShards`.
+    public var acceptsPartial = false
+    public var missingShards: MissingShards?
+    /// The version of the map of the node that sent the request, or nil if a client sent it.
+    var senderMapVersion: UInt64?
+    /// This shard's epoch when the request was routed. Nil outside a fleet.
+    var routedEpoch: UInt64?
 
     public init(permissions: Access, name: String? = nil, client: (any WaitingClient)? = nil) {
         self.permissions = permissions
         self.name = name
         self.client = client
+    }
+
+    /// The caller of a fleet's own work, such as a move. It has every permission.
+    public static var fleet: Caller {
+        var caller = Caller(permissions: .all)
+        caller.identity = .shared
+        return caller
     }
 
     /// Returns a copy of the caller that claims to act as `agentID`.
@@ -61,9 +79,13 @@ public struct Caller: Sendable {
         permit?.key.agentID ?? (claim?.nonEmpty ?? name).flatMap { Validation.agentID($0) == nil ? $0 : nil }
     }
 
+    /// Whether another node of the fleet sent the request. Such a request is never forwarded again.
+    public var isForwarded: Bool { senderMapVersion != nil }
     var permit: Permit? { if case .key(let permit) = identity { permit } else { nil } }
     var isKeyless: Bool { if case .keyless = identity { true } else { false } }
-    public var hasPresentedSecret: Bool { if case .shared = identity { true } else { permit?.key.kind == .secret } }
+    public var hasPresentedSecret: Bool {
+        if case .shared = identity { true } else { permit?.key.kind == .secret || permit?.token != nil }
+    }
     /// The namespaces that the caller may read, or nil if it may read all of them.
     var readableNamespaces: NamespaceSet? { permit?.namespaces(for: .read) }
 

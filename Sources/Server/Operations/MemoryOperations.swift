@@ -20,7 +20,9 @@ public final class MemoryOperations: Sendable {
     public let peers: FederationInfo?
     let rateLimiter: KeyRateLimiter
     let authCounters: AuthCounters
+    let verifiedTokens = VerifiedTokens()
     let feed: ChangeFeed
+    let router = FleetRouter()
     let renewals: RecordRenewals
 
     /// - Parameters:
@@ -63,7 +65,9 @@ public final class MemoryOperations: Sendable {
     }
 
     func now() -> Moment { Moment(nanoseconds: options.clockNanoseconds()) }
-    func freshID() -> String { IDGenerator.uuid((options.random(), options.random())) }
+    func freshID() -> String {
+        IDGenerator.uuid((options.random(), options.random()), shardNumber: service.fleet()?.ownShard?.number)
+    }
 
     // MARK: Reads
 
@@ -105,12 +109,15 @@ public final class MemoryOperations: Sendable {
         isSmall: Bool = false,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
+        try requireListed()
         let viewingNamespace = caller.asAgent
         let namespaces = caller.readableNamespaces
         let agentID = caller.permit?.key.agentID
         let cluster = watchedCluster
         try check(viewingNamespace.flatMap(Validation.namespace), of: "as_agent")
-        let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
+        let epoch = caller.expectedEpoch
+        let stamping: Read<Stamped<Value>?> = { (reader) throws(StoreError) in
+            guard epoch == nil || epoch == reader.fleet?.epoch else { return nil }
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
             stamp.position = cluster.map {
@@ -119,7 +126,7 @@ public final class MemoryOperations: Sendable {
             let confined = reader.viewed(from: viewingNamespace).restricted(to: namespaces, agentID: agentID)
             return Stamped(value: try body(confined), stamp: stamp)
         }
-        let result: Stamped<Value>
+        let result: Stamped<Value>?
         do throws(ServiceError) {
             // A read with a viewing namespace is never brief, because it may skip any number of hidden rows.
             if isBrief, viewingNamespace == nil, let brief = try service.readIfIdle(stamping) {
@@ -132,6 +139,7 @@ public final class MemoryOperations: Sendable {
         }
         // The caller may have been authenticated against an older state than the one just read.
         try reauthenticate(caller)
+        guard let result else { throw OperationError(.moving) }
         caller.tracedIndexes?.recordRead(at: result.stamp)
         return result
     }
@@ -161,6 +169,8 @@ public final class MemoryOperations: Sendable {
     ) async throws(OperationError) -> Committed {
         try caller.authorize(access)
         try caller.checkClaim()
+        try requireOwnLease(caller)
+        if !command.admitsCluster { try requireListed() }
         // The state machine checks the command's timestamp against the agreed cluster time.
         try await synchronizeClock()
         if caller.lease != nil { try await endExpiredLeases() }
@@ -171,16 +181,12 @@ public final class MemoryOperations: Sendable {
         envelope.lease = caller.lease
         envelope.options = try await supportedOptions(commandOptions, caller)
         if needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
-        let committed: Committed
-        do throws(ServiceError) {
-            committed = try await service.submit(
-                envelope,
-                timeoutMilliseconds: caller.milliseconds(
-                    atMost: min(options.writeTimeoutMilliseconds, caller.waitMillisecondsMax)))
-        } catch {
-            throw failure(error, during: "write")
+        var committed = try await propose(envelope, caller)
+        if case .refused(.registrationUnknown, _) = committed.outcome {
+            committed = try await propose(addingRegistration(to: envelope, caller), caller)
         }
         caller.tracedIndexes?.recordWrite(at: committed.index)
+        try checkOwnership(of: committed.outcome, caller)
         if case .refused(.notAdmitted, _) = committed.outcome { throw authenticationFailure() }
         if case .refused(.leaseEnded, _) = committed.outcome { throw refusal(committed) }
         switch committed.outcome {
@@ -193,7 +199,17 @@ public final class MemoryOperations: Sendable {
         if !mayMissQuorum, let quorum = committed.quorum, let reason = quorum.missReason {
             throw OperationError(.quorumNotMet(quorum, reason: reason), at: committed.stamp)
         }
+        if service.fleet() != nil, command.footprint.changesSettings, case .counted = committed.outcome {
+            committed.pendingShards = await spreadSettings(caller)
+        }
         return committed
+    }
+
+    private func propose(_ envelope: CommandEnvelope, _ caller: Caller) async throws(OperationError) -> Committed {
+        let wait = caller.milliseconds(atMost: min(options.writeTimeoutMilliseconds, caller.waitMillisecondsMax))
+        do { return try await service.submit(envelope, timeoutMilliseconds: wait) } catch {
+            throw failure(error, during: "write")
+        }
     }
 
     /// Returns the command options that the cluster's feature level supports. While a member runs an older build, the

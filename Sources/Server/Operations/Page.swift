@@ -35,6 +35,9 @@ public enum PageLimits {
     /// Pages larger than this are streamed instead of being held in memory.
     static let loadedBytesMax = 2 << 20
     static let chunkBytes = 192 << 10
+    /// A page from several shards is held in memory, and each of them sends the rows that its offset skips.
+    static let gatheredBytesMax = 32 << 20
+    static let gatheredOffsetMax = 1_000
 }
 
 extension StoreReader {

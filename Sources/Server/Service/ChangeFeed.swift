@@ -186,10 +186,11 @@ public final class ChangeFeed: Sendable {
     private func scan() async throws(ServiceError) -> Bool {
         let head = state.withLock { $0.head }
         let (progress, changed) = try await service.read { (reader) throws(StoreError) -> (ChangeScan, Set<String>?) in
-            var changed = Set<String>()
+            // Nil wakes every watcher, which a move to or from this shard must do.
+            var changed: Set<String>? = []
             let progress = try head.flatMap { (head) throws(StoreError) in
                 try reader.scanChanges(after: head) { change in
-                    changed.formUnion(change.namespaces)
+                    if change.kind == .handover { changed = nil } else { changed?.formUnion(change.namespaces) }
                     return true
                 }
             }

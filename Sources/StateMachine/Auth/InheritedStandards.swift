@@ -21,11 +21,11 @@ extension StoreReader {
 
     /// - Returns: nil if there is no parent, or the key may neither read it nor inherit from it.
     func visibleParent(of namespace: String) throws(StoreError) -> String? {
-        guard let parent = try standardRow(namespace)?.parent else { return nil }
-        if canRead(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace) { return parent }
-        guard database.hasLevel8Tables else { return nil }
-        let statement = try database.statement(Table.namedParents.existsSQL)
-        return try rows(statement, [.text(namespace), .text(parent)]).isEmpty ? nil : parent
+        guard let binding = try binding(of: namespace, withMemory: false), let parent = binding.parent else {
+            return nil
+        }
+        let isOpen = canRead(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
+        return isOpen || binding.isParentNamed ? parent : nil
     }
 
     /// The namespaces with a visible standard that this change may have altered.

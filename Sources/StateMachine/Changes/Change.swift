@@ -4,7 +4,7 @@
 // to the same item.
 
 /// The type of a change. Raw values are stored, and so are the case names, in dead letters.
-public enum ChangeKind: UInt8, Sendable, CaseIterable {
+public enum ChangeKind: UInt8, Sendable, CaseIterable, Codable {
     /// A memory was created, changed or renamed.
     case stored = 1
     case deleted = 2
@@ -37,12 +37,17 @@ public enum ChangeKind: UInt8, Sendable, CaseIterable {
     /// A recall raised a memory's priority, or extended a life that the feed may have reported as ended. The change has
     /// no place, and only the feed reads it.
     case recalled = 21
+    /// A memory came from another shard, or went to one. Only the feed reads these changes.
+    case movedIn = 22
+    case movedOut = 23
+    /// This shard gave a subtree to another, or took one. The change has no place. See `Handover`.
+    case handover = 30
 
     public var name: String { "\(self)" }
 }
 
 /// One committed change in the change stream.
-public struct Change: Hashable, Sendable {
+public struct Change: Hashable, Sendable, Codable {
     /// The entry's log index shifted left by `sequenceBits`, plus the change's position within that entry. It is the
     /// same on all nodes.
     public var number: Int64
@@ -72,8 +77,10 @@ public struct Change: Hashable, Sendable {
 
     public var namespace: String? { place?.namespace }
     public var scope: String? { place?.scope }
-    /// The log index of the change. After a write, it is the memory's version.
-    public var version: UInt64 { Self.index(ofNumber: number) }
+    /// The time of the version clock, if that differs from the log index.
+    var clockVersion: UInt64?
+    /// After a write, the memory's version. Outside a fleet, it is the log index of the change.
+    public var version: UInt64 { clockVersion ?? Self.index(ofNumber: number) }
 
     public init(
         number: Int64, kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil,

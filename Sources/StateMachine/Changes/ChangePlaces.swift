@@ -5,7 +5,7 @@
 
 extension Change {
     /// The namespace and visibility scope of a change's subject.
-    public struct Place: Hashable, Sendable {
+    public struct Place: Hashable, Sendable, Codable {
         public var namespace: String
         /// The scope that `as_agent` is checked against, or nil if the subject is visible from every namespace.
         public var scope: String?
@@ -53,7 +53,8 @@ extension Database {
     /// - Parameter before: the SQL expression to select instead of the previous memory, which may be large.
     func changeColumns(before: String) -> String {
         let places = Table.placeColumns.map { hasLevel9Tables ? $0 : "NULL" }
-        return (Table.changes.columns.dropLast() + [before] + places).joined(separator: ", ")
+        return (Table.changes.columns.dropLast() + [before] + places + [hasLevel12Tables ? "version" : "NULL"])
+            .joined(separator: ", ")
     }
 
     /// Fills in a change's title and places from the current rows.
@@ -86,7 +87,7 @@ extension Database {
         case .standardSet, .standardCleared:
             change.place = Change.Place(namespace: change.id)
             change.otherPlace = try titleAndPlace(of: change.other ?? "")?.place
-        case .key, .signer, .recordPut, .recordDeleted, .recalled: break
+        case .key, .signer, .recordPut, .recordDeleted, .recalled, .movedIn, .movedOut, .handover: break
         }
     }
 
@@ -103,7 +104,8 @@ extension Database {
 extension StoreReader {
     /// Returns the change without the fields that this reader may not see, or nil if it may not see the change at all.
     public func redacted(_ change: Change) throws(StoreError) -> Change? {
-        guard change.kind != .recalled else { return nil }
+        guard change.kind != .movedIn, change.kind != .movedOut, change.kind != .recalled, change.kind != .handover
+        else { return nil }
         var seen = change
         if !database.hasLevel9Tables {
             try database.locate(&seen)

@@ -5,7 +5,7 @@
 // determines them.
 
 /// A row of `subscriptions`.
-public struct Subscription: Hashable, Sendable {
+public struct Subscription: Hashable, Sendable, Codable {
     public var number: Int64
     public var id: String
     public var url: String

@@ -57,14 +57,14 @@ public struct LeaseCondition: CommandBody, CustomStringConvertible {
 ///
 /// The claims to one name form a line in the order of `number`, and only the first can hold the lease. A claim ends
 /// when it has not been renewed for its time to live.
-public struct LeaseClaim: Hashable, Sendable {
+public struct LeaseClaim: Hashable, Sendable, Codable {
     /// How long a place in the line lasts after the waiter's node last confirmed it. It covers an election and the
     /// client's retry on another node.
     public static let placeMilliseconds: UInt64 = 10_000
     /// The limit on held leases and places in line together.
     static let limit = SharedLimit(capacity: 4_000)
 
-    /// The log index at which the claim joined the line.
+    /// The time of the version clock at which the claim joined the line.
     public var number: UInt64
     public var name: String
     /// The caller, or an empty string if it gave no name.
@@ -74,7 +74,7 @@ public struct LeaseClaim: Hashable, Sendable {
     /// nil while the claim waits.
     public var token: UInt64?
     public var ttlMilliseconds: UInt64
-    /// The log index of the last renewal.
+    /// The time of the version clock at the last renewal.
     public var version: UInt64
     /// A lower bound on the time since the last renewal, as nodes have reported it.
     public var ageMilliseconds: UInt64 = 0
@@ -130,7 +130,7 @@ extension StoreReader {
             } else {
                 try database.leaseClaims("ORDER BY name, number")
             }
-        return claims.filter { canRead($0.name) }
+        return claims.filter { canRead($0.name) && !hides($0.name) }
     }
 
     /// Returns a request's claim and whether it is first in line, or nil if the request has no claim.

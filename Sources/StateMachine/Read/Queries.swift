@@ -12,7 +12,7 @@ public enum MemoryLookup: Hashable, Sendable {
 }
 
 /// A row's position in the list order, used as a pagination cursor.
-public struct ListPosition: Hashable, Sendable {
+public struct ListPosition: Hashable, Sendable, Codable {
     public var priority: Int
     public var updatedAt: String
     public var id: String
@@ -24,7 +24,7 @@ public struct ListPosition: Hashable, Sendable {
 }
 
 /// The filters and page of a request to list memories.
-public struct ListQuery: Hashable, Sendable {
+public struct ListQuery: Hashable, Sendable, Codable {
     public var namespace: String?
     /// Whether `namespace` also matches its descendants.
     public var reachesSubtree = false
@@ -92,7 +92,7 @@ public struct ArchiveQuery: Hashable, Sendable {
 }
 
 /// The text and filters of a full-text search.
-public struct SearchQuery: Hashable, Sendable {
+public struct SearchQuery: Hashable, Sendable, Codable {
     /// Free text; all words must occur.
     public var text: String
     public var namespace: String?
@@ -127,9 +127,9 @@ public struct SearchQuery: Hashable, Sendable {
 }
 
 /// Store statistics. The counts include expired rows that have not been garbage-collected yet.
-public struct StoreStats: Hashable, Sendable {
+public struct StoreStats: Hashable, Sendable, Codable {
     /// The number of memories in one namespace.
-    public struct NamespaceCount: Hashable, Sendable {
+    public struct NamespaceCount: Hashable, Sendable, Codable {
         public var namespace: String
         public var count: Int
         public init(namespace: String, count: Int) {
@@ -138,7 +138,7 @@ public struct StoreStats: Hashable, Sendable {
         }
     }
     /// The number of memories in one tier.
-    public struct TierCount: Hashable, Sendable {
+    public struct TierCount: Hashable, Sendable, Codable {
         public var tier: Tier
         public var count: Int
         public init(tier: Tier, count: Int) {

@@ -79,9 +79,9 @@ extension StoreReader {
     /// Selects the rows that `pendingActions` would return, without loading them.
     /// - Parameter now: if given, each undecided action is loaded with the memory that it would replace at this time.
     public func selectPending(
-        status: String?, limit: Int, before: Int64?, now: String? = nil
+        status: String?, limit: Int, before: Int64? = nil, after: TimePosition? = nil, now: String? = nil
     ) throws(StoreError) -> Selection<PendingAction> {
-        let numbers = try pendingNumbers(status: status, limit: limit, before: before)
+        let numbers = try pendingNumbers(status: status, limit: limit, before: before, after: after)
         let sql = "SELECT \(PendingRow.columns) FROM pending WHERE number = ?1"
         return Self.selection(numbers, sql) { [namespaces, viewingNamespace] (statement, reader) throws(StoreError) in
             let row = try PendingRow(statement)

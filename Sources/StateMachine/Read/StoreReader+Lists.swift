@@ -14,7 +14,7 @@ public struct AgentRegistration: Hashable, Sendable {
 }
 
 /// A write that a namespace policy has held for approval, with its votes and decision.
-public struct PendingAction: Hashable, Sendable {
+public struct PendingAction: Hashable, Sendable, Codable {
     /// The sequence number of the request.
     public var number: Int64
     public var id: String
@@ -33,6 +33,8 @@ public struct PendingAction: Hashable, Sendable {
     /// The visible memory that an approval would overwrite or delete. Only `selectPending` loads it, on request.
     public var replaced: Memory?
 
+    /// The action's place in the list of a fleet.
+    public var position: TimePosition { TimePosition(time: requestedAt, id: id) }
     public var isUndecided: Bool { status == PendingRow.pending }
     /// Whether federation peers are told of the action. ai-memory v0.6.3 cannot execute an update or check the
     /// condition of a store, so peers get only the result of those.
@@ -154,13 +156,21 @@ extension StoreReader {
         try selectPending(status: status, limit: limit, before: before).all(self)
     }
 
-    func pendingNumbers(status: String?, limit: Int, before: Int64?) throws(StoreError) -> [Int64] {
+    /// Each shard of a fleet has its own sequence numbers, so there the order and the cursor use the time.
+    func pendingNumbers(status: String?, limit: Int, before: Int64?, after: TimePosition?) throws(StoreError) -> [Int64]
+    {
         var parts = QueryParts()
         if let status { parts.require("status = ?", .text(status)) }
         parts.requireVisible(from: visibilityScope, in: .pending)
         if let before { parts.require("number < ?", .integer(before)) }
+        if let after {
+            parts.require(
+                "requested_at <= ? AND (requested_at < ? OR id > ?)", .text(after.time), .text(after.time),
+                .text(after.id))
+        }
+        let order = fleet == nil ? "number DESC" : "requested_at DESC, id"
         let statement = try database.statement(
-            "SELECT number FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
+            "SELECT number FROM pending \(parts.whereClause) ORDER BY \(order) LIMIT ?")
         return try rows(statement, parts.arguments + [.integer(StoreReader.limit(limit))])
     }
 
@@ -193,7 +203,9 @@ extension StoreReader {
 
     /// Counts the actions that still await a decision.
     public func pendingCount() throws(StoreError) -> Int {
-        return Int(try database.integer("SELECT count(*) FROM pending WHERE status = '\(PendingRow.pending)'"))
+        let served = hidingFleet == nil ? "1" : OwnershipFunction.isServed("namespace")
+        return Int(
+            try database.integer("SELECT count(*) FROM pending WHERE status = '\(PendingRow.pending)' AND \(served)"))
     }
 
     // MARK: entities
@@ -252,7 +264,7 @@ extension StoreReader {
         if let owner { try statement.bind(1, owner) }
         var found: [Subscription] = []
         while try statement.step() { found.append(Subscription(statement)) }
-        return found
+        return found.filter { $0.namespaceFilter.map(hides) != true }
     }
 
     /// Returns the queued webhook deliveries, oldest first.

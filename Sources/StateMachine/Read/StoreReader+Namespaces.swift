@@ -20,6 +20,15 @@ public struct Taxonomy: Hashable, Sendable {
     public var totalCount: Int
     /// Whether namespaces were omitted because of the limit.
     public var isTruncated: Bool
+
+    /// Builds the tree from the counts of the namespaces at and below `prefix`, largest first.
+    public init(_ counts: [StoreStats.NamespaceCount], prefix: String?, depth: Int, limit: Int) {
+        var tree = TaxonomyTree(prefix: prefix ?? "")
+        for group in counts.prefix(limit) { tree.add(group.namespace, count: group.count, depth: depth) }
+        root = tree.node
+        totalCount = counts.reduce(0) { $0 + $1.count }
+        isTruncated = counts.count > limit
+    }
 }
 
 /// The memory that is set as a namespace's standard.
@@ -32,8 +41,9 @@ public struct NamespaceStandard: Hashable, Sendable {
 
 extension StoreReader {
     /// Returns the number of live memories per namespace, largest first.
-    public func namespaceCounts(now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
-        try liveCounts(prefix: nil, now: now)
+    /// - Parameter prefix: if set, only this namespace and those below it.
+    public func namespaceCounts(prefix: String? = nil, now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
+        try liveCounts(prefix: prefix, now: now)
     }
 
     /// Returns one page of the namespaces that have a live, visible memory, in byte order.
@@ -96,10 +106,7 @@ extension StoreReader {
             for offset in counts.indices { counts[offset].count -= expired[Array(counts[offset].namespace.utf8)] ?? 0 }
         }
         counts.removeAll { $0.count == 0 }
-        return counts.sorted {
-            $0.count == $1.count
-                ? $0.namespace.utf8.lexicographicallyPrecedes($1.namespace.utf8) : $0.count > $1.count
-        }
+        return counts.largestFirst
     }
 
     /// Returns the per-namespace counts from the in-memory recall index, which needs no scan.
@@ -114,7 +121,8 @@ extension StoreReader {
             ?? (0..<kept.count).map { UInt32($0 + 1) }
         return numbers.compactMap { number in
             let entry = kept[number]
-            return entry.rows > 0 ? StoreStats.NamespaceCount(namespace: entry.name, count: entry.rows) : nil
+            guard entry.rows > 0, !hides(entry.name) else { return nil }
+            return StoreStats.NamespaceCount(namespace: entry.name, count: entry.rows)
         }
     }
 
@@ -146,15 +154,7 @@ extension StoreReader {
     ///     ancestor.
     ///   - limit: the maximum number of namespaces to include, largest first.
     public func taxonomy(prefix: String?, depth: Int, limit: Int, now: String) throws(StoreError) -> Taxonomy {
-        let counts = try liveCounts(prefix: prefix, now: now)
-        let total = counts.reduce(0) { $0 + $1.count }
-        var tree = TaxonomyTree(prefix: prefix ?? "")
-        var walked = 0
-        for group in counts.prefix(limit) {
-            tree.add(group.namespace, count: group.count, depth: depth)
-            walked += group.count
-        }
-        return Taxonomy(root: tree.node, totalCount: total, isTruncated: walked < total)
+        Taxonomy(try liveCounts(prefix: prefix, now: now), prefix: prefix, depth: depth, limit: limit)
     }
 
     // MARK: standards
@@ -162,8 +162,8 @@ extension StoreReader {
     /// Returns the standard set on exactly this namespace, or nil if there is none or this reader may not see it.
     public func standard(of namespace: String) throws(StoreError) -> NamespaceStandard? {
         let namespace = storedSpelling(namespace)
-        guard let id = try standardRow(namespace)?.memoryID, try canSeeStandard(of: namespace) else { return nil }
-        let memory = try memory(id: id)
+        guard let binding = try binding(of: namespace), try canSeeStandard(of: namespace) else { return nil }
+        let (id, memory) = (binding.memoryID, binding.memory)
         // A standard is visible from every namespace that inherits it, regardless of the memory's own scope.
         if let viewingNamespace, let memory, !canSee(memory),
             try !standardChain(of: viewingNamespace).contains(namespace)
@@ -174,6 +174,7 @@ extension StoreReader {
     }
 
     func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {
+        guard !hides(namespace) else { return nil }
         let statement = try database.statement(
             "SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1")
         defer { statement.reset() }

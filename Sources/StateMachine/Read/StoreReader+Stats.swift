@@ -29,18 +29,11 @@ extension StoreReader {
                 total += count
             }
         }
-        namespaces.sort {
-            $0.count == $1.count
-                ? $0.namespace.utf8.lexicographicallyPrecedes($1.namespace.utf8) : $0.count > $1.count
-        }
-        let tiers = Tier.allCases.compactMap { tier -> StoreStats.TierCount? in
-            let count = tierCounts[Int(tier.rawValue)]
-            return count == 0 ? nil : StoreStats.TierCount(tier: tier, count: count)
-        }.sorted { $0.count == $1.count ? $0.tier.name < $1.tier.name : $0.count > $1.count }
+        let tiers = Tier.allCases.map { StoreStats.TierCount(tier: $0, count: tierCounts[Int($0.rawValue)]) }
         // Hide the file size from a key restricted to some namespaces, because it reveals how much others store.
         let fileBytes = self.namespaces == nil ? try database.files.size(database.path) : 0
         return StoreStats(
-            byNamespace: namespaces, byTier: tiers, databaseSizeBytes: fileBytes,
+            byNamespace: namespaces.largestFirst, byTier: tiers.largestFirst, databaseSizeBytes: fileBytes,
             expiringSoon: try expiring(from: now), linksCount: try linksCount(), total: total)
     }
 

@@ -1,7 +1,7 @@
 // Lists of memories by last change or by expiry, and the number of memories in a list.
 
 /// The order of a list of memories. Ties are broken by id.
-public enum ListOrder: String, CaseIterable, Sendable {
+public enum ListOrder: String, CaseIterable, Sendable, Codable {
     /// Highest priority first, then most recently updated.
     case priority
     /// Most recently updated first.
@@ -11,7 +11,7 @@ public enum ListOrder: String, CaseIterable, Sendable {
 }
 
 /// A row's position in a list that is sorted by a time, used as a pagination cursor.
-public struct TimePosition: Hashable, Sendable {
+public struct TimePosition: Hashable, Sendable, Codable {
     public var time: String
     public var id: String
     public init(time: String, id: String) {

@@ -13,6 +13,10 @@ public struct StoreReader {
     /// Whether the tables of feature level 4 exist.
     let hasRules: Bool
     let hasKeys: Bool
+    /// What this shard knows about its fleet in this state, or nil outside a fleet.
+    public let fleet: FleetState?
+    /// How far the version clock is ahead of `appliedIndex`.
+    let versionOffset: UInt64
     /// The namespace from which the caller views the store, or nil if the memories' visibility scopes are not checked.
     /// See `viewed(from:)`.
     var viewingNamespace: String?
@@ -21,9 +25,13 @@ public struct StoreReader {
     /// The agent of the caller's API key. It is used to stop one agent from holding most of the store's pinned reads
     /// (streamed responses).
     var agentID: String?
+    /// The standards that other shards of a fleet own. See `including(_:)`.
+    var foreignStandards: ForeignStandards?
     /// The tokenizer of the full-text index; nil while the store still uses the old (unicode61) index.
     let segmenter: TextSegmenter?
     let index: RecallIndex
+    /// What the ranking must know about the other shards of a fleet, or nil. See `ranking(by:)`.
+    var basis: RankingBasis?
     /// Tests turn this off to compare the plans for few rows with the general ones.
     var plansForFewRows = true
     /// nil when this state cannot be pinned.
@@ -34,7 +42,7 @@ public struct StoreReader {
     /// Maximum number of rows in one result, regardless of the requested limit.
     public static let limitMax = 10_000
 
-    init(_ database: Database, index: RecallIndex) throws(StoreError) {
+    init(_ database: Database, index: RecallIndex, published: PublishedFleet? = nil) throws(StoreError) {
         self.database = database
         self.index = index
         let meta = try Meta.read(database)
@@ -45,7 +53,14 @@ public struct StoreReader {
         self.hasChanges = meta.hasChangeStream
         self.hasRules = meta.hasLevel4Rules
         self.hasKeys = meta.hasKeys
+        if let published {
+            self.fleet = try published.state(in: database, at: meta.applied.index)
+        } else {
+            self.fleet = try SavedFleet(database).state
+        }
+        self.versionOffset = fleet?.epoch ?? 0 > 0 ? try database.versionOffset() : 0
         self.segmenter = meta.hasWordIndex ? database.segmenter : nil
+        if let hidingFleet { database.ownership.fleet = hidingFleet }
     }
 
     /// The memory with exactly this id.
@@ -99,7 +114,7 @@ public struct StoreReader {
         while ids.count < StoreReader.ambiguousIDsMax, try statement.step() {
             let id = statement.text(0)
             guard StoreReader.begins(id, with: prefix) else { break }
-            if visibilityScope.isRestricted, try memory(id: id).map(canSee) != true { continue }
+            if visibilityScope.hidesRows, try memory(id: id).map(canSee) != true { continue }
             ids.append(id)
         }
         return ids

@@ -72,6 +72,12 @@ public struct ValueFilter: Hashable, Sendable {
     public func hash(into hasher: inout Hasher) { hasher.combine(json) }
 }
 
+/// A filter travels to another shard as it was written.
+extension ValueFilter: Codable {
+    public init(from decoder: any Decoder) throws { try self.init(json: Array(String(from: decoder).utf8)) }
+    public func encode(to encoder: any Encoder) throws { try String(decoding: json, as: UTF8.self).encode(to: encoder) }
+}
+
 /// Applies one filter to one value. However many conditions refer to a part of the value, it is read once.
 private struct FilterEvaluation {
     let filter: ValueFilter

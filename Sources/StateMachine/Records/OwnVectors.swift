@@ -5,7 +5,7 @@
 import VectorIndex
 
 /// The vectors of one record: at least one, all of one dimension.
-public struct OwnVectors: CommandBody {
+public struct OwnVectors: CommandBody, Codable {
     public let all: [[Float]]
 
     public var dimension: Int { all[0].count }

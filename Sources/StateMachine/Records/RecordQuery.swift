@@ -1,9 +1,9 @@
 // The requests and results of reading records.
 
 /// One read of records.
-public struct RecordQuery: Sendable {
+public struct RecordQuery: Sendable, Codable {
     /// The order of the results.
-    public enum Order: String, Sendable, CaseIterable {
+    public enum Order: String, Sendable, CaseIterable, Codable {
         /// By space, and within a space by key.
         case key
         case version
@@ -34,10 +34,17 @@ public struct RecordQuery: Sendable {
         self.selection = selection
         self.key = key
     }
+
+    /// Returns where the read continues after its first results.
+    func continuation(after records: [StoredRecord]) -> RecordCursor {
+        guard let last = records.last else { return cursor }
+        guard !isRanked else { return RecordCursor(skip: cursor.skip + records.count) }
+        return RecordCursor(.init(space: last.space, key: last.key, version: last.version))
+    }
 }
 
 /// A search for the distinct spaces that have records.
-public struct SpaceQuery: Sendable {
+public struct SpaceQuery: Sendable, Codable {
     /// The labels that a space must start and end with. nil matches any one label.
     public var prefix: [String?] = []
     public var suffix: [String?] = []
@@ -60,15 +67,17 @@ public struct RecordPage<Item: Sendable>: Sendable {
     public var mismatch: DimensionMismatch?
 }
 
+extension RecordPage: Codable where Item: Codable {}
+
 /// A space whose vectors have another dimension than that of a read.
-public struct DimensionMismatch: Sendable {
+public struct DimensionMismatch: Sendable, Codable {
     public var space: RecordSpace
     public var dimension: Int
 }
 
 /// A position in the results of a read. It names a record, so writes between two pages do not shift it.
-public struct RecordCursor: Hashable, Sendable {
-    struct Position: Hashable {
+public struct RecordCursor: Hashable, Sendable, Codable {
+    struct Position: Hashable, Codable {
         var space: RecordSpace
         var key = ""
         var version: Int64 = 0
@@ -130,6 +139,9 @@ struct ResponseRoom {
     private var bytes = 64 * RecordLimits.countMax
     /// Whether a result did not fit. No later one is accepted, so that a client continues in order.
     private(set) var isFull = false
+    private let bytesMax: Int
+
+    init(bytesMax: Int = RecordLimits.responseBytesMax) { self.bytesMax = bytesMax }
 
     /// Takes the room for one result, which always succeeds for the first.
     mutating func take(_ space: RecordSpace, _ record: StoredRecord? = nil) -> Bool {
@@ -140,7 +152,7 @@ struct ResponseRoom {
             size += (record.isJSON ? value.count : value.count / 3 * 4) + Self.escapedSize((record.text ?? "").utf8)
         }
         size += (record?.vectors?.byteCount ?? 0) / 4 * Self.componentBytes
-        isFull = isFull || count == RecordLimits.countMax || (count > 0 && bytes + size > RecordLimits.responseBytesMax)
+        isFull = isFull || count == RecordLimits.countMax || (count > 0 && bytes + size > bytesMax)
         count += 1
         bytes += size
         return !isFull

@@ -3,7 +3,7 @@
 // Names are compared as bytes. UTF-8 never contains 0xFF, so appending that byte gives the end of a prefix's range.
 
 /// A list of labels: the space of a record, or a prefix of spaces.
-public struct RecordSpace: CommandBody {
+public struct RecordSpace: CommandBody, Codable {
     /// The labels, each followed by 0. The bytes 0 and 1 within a label are written as 1 1 and 1 2, so that paths sort
     /// label by label.
     let path: [UInt8]
@@ -48,7 +48,7 @@ public struct RecordSpace: CommandBody {
 }
 
 /// The records of one space, or of all spaces with a prefix, optionally narrowed to a range of keys.
-public struct RecordSelection: CommandBody {
+public struct RecordSelection: CommandBody, Codable {
     public var space: RecordSpace
     /// Whether the spaces below `space` are selected too.
     public var isPrefix: Bool

@@ -48,7 +48,7 @@ extension StoreReader {
             return false
         }
         if let search = query.search {
-            let ranked = try rankRecords(in: query.selection.ranges(within: namespaces), by: search, at: now)
+            let ranked = try rankRecords(in: visibleRanges(of: query.selection), by: search, at: now)
             page.ranking = ranked.report
             for hit in ranked.records {
                 guard var record = try database.record(version: hit.version, at: now) else { continue }
@@ -61,21 +61,16 @@ extension StoreReader {
         } else {
             try visitCandidates(query, at: now, offer)
         }
-        if hasMore { page.cursor = cursor(after: page.items, query) }
+        if hasMore { page.cursor = query.continuation(after: page.items) }
         return page
-    }
-
-    private func cursor(after records: [StoredRecord], _ query: RecordQuery) -> RecordCursor {
-        guard let last = records.last else { return query.cursor }
-        guard !query.isRanked else { return RecordCursor(skip: query.cursor.skip + records.count) }
-        return RecordCursor(.init(space: last.space, key: last.key, version: last.version))
     }
 
     /// Visits the live records that the query selects and this reader may see, in the query's order and starting at
     /// its position, until `visit` returns false.
     private func visitCandidates(
-        _ query: RecordQuery, at now: Int64, _ visit: (StoredRecord) throws(StoreError) -> Bool
+        _ query: RecordQuery, at now: Int64, _ visitServed: (StoredRecord) throws(StoreError) -> Bool
     ) throws(StoreError) {
+        func visit(_ record: StoredRecord) throws(StoreError) -> Bool { hides(record) ? true : try visitServed(record) }
         var ranges = query.selection.ranges(within: namespaces)
         guard !ranges.isEmpty else { return }
         if let key = query.key {

@@ -1,7 +1,7 @@
 // Lists the spaces of records. It reads one row for each space, not the records in it.
 
 /// A space, or the spaces that were cut to the same labels, with the number of their records.
-public struct SpaceCount: Hashable, Sendable {
+public struct SpaceCount: Hashable, Sendable, Codable {
     public var space: RecordSpace
     /// nil if counts were not requested.
     public var count: Int?
@@ -37,9 +37,8 @@ extension StoreReader {
             "SELECT space, count(*) FROM records WHERE expires_at <= ?1 GROUP BY +space", [.integer(now)]
         ) { ($0.int64(0), Int($0.int64(1))) }
         let expiredCounts = Dictionary(expired, uniquingKeysWith: +)
-        let fixed = RecordSpace(query.prefix.prefix { $0 != nil }.compactMap { $0 })
         var lower = query.cursor.position?.space.path ?? []
-        for range in RecordSelection(fixed, isPrefix: true).ranges(within: namespaces) {
+        for range in try visibleRanges(of: RecordSelection(query.fixedPrefix, isPrefix: true)) {
             lower = greater(lower, range.lower)
             while let row = try firstSpace(from: lower, before: range.upper) {
                 lower = row.space.path + [0]

@@ -28,7 +28,7 @@ public enum RecordLimits {
 }
 
 /// One version of a record. Times are in nanoseconds since 1970.
-public struct StoredRecord: Hashable, Sendable {
+public struct StoredRecord: Hashable, Sendable, Codable {
     public var version: Int64
     var spaceID: Int64
     public var space: RecordSpace

@@ -28,9 +28,10 @@ struct PermissionTableTests {
         }
     }
 
+    static var names: [String] { Route.all.map(\.label) + Array(Tool.named.keys) + Array(methods.keys) + ["POST /mcp"] }
+
     @Test func `the table lists every route and tool exactly once`() throws {
-        let all: [String] = Route.all.map(\.label) + Array(Tool.named.keys) + Array(Self.methods.keys) + ["POST /mcp"]
-        expectSame(try Self.entries().map(\.name).sorted(), all.sorted())
+        expectSame(try Self.entries().map(\.name).sorted(), Self.names.sorted())
     }
 
     @Test(arguments: try entries())
@@ -66,7 +67,7 @@ struct PermissionTableTests {
         await node.grant("owner", patterns.map { "\(role):\($0)" }.joined(separator: " "))
         let served = await Self.call(entry, node, by: "owner")
         let lacksPart =
-            ["not available on this node", "embedder"].contains { served.text.contains($0) }
+            ["not available on this node", "embedder", "is in no fleet"].contains { served.text.contains($0) }
             || (["peers", "{erasure}"].contains(where: entry.name.hasSuffix) && served.status == 404)
         let hasFailed = ["\"isError\"", "\"error\"", "\"errors\":[\""].contains { served.text.contains($0) }
         #expect(lacksPart || (served.status < 300 && !hasFailed), "\(served.status) \(served.text)")
@@ -75,12 +76,18 @@ struct PermissionTableTests {
     // MARK: Two stores that differ only in the namespace "vault"
 
     private static func makeNode(hasVault: Bool) async throws -> KeyedNode {
-        let (node, day) = (try await KeyedNode.withRootKey(), KeyedNode.day)
+        let node = try await KeyedNode.withRootKey()
+        try await fill(node, hasVault: hasVault) { node.clock.advance(seconds: 1) }
+        return node
+    }
+
+    static func fill(_ node: KeyedNode, hasVault: Bool, passOneSecond: () -> Void) async throws {
+        let day = KeyedNode.day
         await node.grant("other", "admin:vaul/**")
         await node.grant("revoked", "admin:**")
         await node.grant("expired", "admin:**", ",'ttl_secs':1")
         await node.expect(200, "DELETE " + KeyedNode.path("revoked"), by: "root")
-        node.clock.advance(seconds: 1)
+        passOneSecond()
         for agent in ["lacking", "owner"] {
             await node.expect(201, "POST agents", "{'agent_id':'\(agent)','agent_type':'human'}", by: "root")
         }
@@ -113,12 +120,12 @@ struct PermissionTableTests {
         expectSame(made["errors"], [])
         // A key may see the position of the change stream, so both stores must end at the same position.
         await node.grant("spare", "read:**")
-        return node
     }
 
     /// Returns all exported rows except those that the key `other` may change.
-    private static func protectedRows(_ node: KeyedNode) async -> [String] {
-        let lists = await node.expect(200, "GET export", by: "root").objectValue?.members ?? []
+    static func protectedRows(_ node: KeyedNode) async -> [String] {
+        // An export with records is streamed, and would have no body here.
+        let lists = await node.expect(200, "GET export?records=false", by: "root").objectValue?.members ?? []
         let rows: [String] = lists.flatMap { $0.value.arrayValue ?? [] }.map(\.text)
         return rows.filter { !$0.contains("\"m0\"") && !$0.contains("\"vaul\"") }
     }
@@ -126,6 +133,7 @@ struct PermissionTableTests {
     // MARK: Requests
 
     private static let signer = "{'agent_id':'owner','public_key':'\(KeyedNode.hash("any"))'}"
+    private static let shard = "{'name':'s1','addresses':['http://s1']}"
     private static let link = "{'source_id':'m1','target_id':'m2','relation':'related_to'}"
     private static let memory = "{'title':'title m1','content':'new','namespace':'vault'}"
     /// The token of the lease in `makeNode`, which is the time of its grant in microseconds.
@@ -147,6 +155,9 @@ struct PermissionTableTests {
         "vault%2Ffree": "{'ttl_secs':9}", "renew": "{'token':\(token)}", "release": "{'token':\(token)}",
         "write": "{'steps':[{'op':'pop','space':['vault']}]}", "read": "{'reads':[{'prefix':[]}]}",
         "recall": "{'context':'lantern vault'}", "correct": "{'content':'new'}",
+        "init": shard, "POST /fleet/v1/shards": shard, "replace": "{'addresses':['http://s1']}",
+        "subtrees": "{'pattern':'else','governance':{'write':'any'}}",
+        "moves": "{'pattern':'else','to':'s2'}", "hold": "{'ttl_seconds':9}",
         "remember": "{'content':'new','namespace':'vault'}",
         "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
         "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}",
@@ -183,7 +194,7 @@ struct PermissionTableTests {
 
     /// - Parameter isAimed: Whether the request targets the namespace `vault`. Otherwise it targets nothing, or the
     ///   caller's own memory, which is linked to `vault` and shares an id prefix with its memories.
-    private static func call(
+    static func call(
         _ entry: Entry, _ node: KeyedNode, by agent: String?, isAimed: Bool = true
     ) async -> APIResponse {
         func aimed(_ text: String) -> String {
@@ -206,6 +217,10 @@ struct PermissionTableTests {
         }
         let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
         let namespace = isAimed ? "namespace=vault" : ""
+        if line == "GET /api/v2/subtrees" { return await node.call(line, by: agent) }
+        if line == "DELETE /api/v2/subtrees" { return await node.call(line + "?pattern=else", by: agent) }
+        if ["DELETE /fleet/v1/hold", "GET /fleet/v1/status"].contains(line) { return await node.call(line, by: agent) }
+        if line.contains("/moves/") { return await node.call(line.replacing(last, with: "1"), by: agent) }
         if line.contains("erasures") { return await node.call(line, by: agent) }
         if line.hasPrefix("GET"), ["history", "retention", "feed", "model"].contains(last) {
             return await node.call(aimed(line), by: agent)
@@ -215,7 +230,7 @@ struct PermissionTableTests {
         if line.hasPrefix("GET /api/v2/leases") { return await node.call(line, by: agent) }
         if line.hasPrefix("GET") {
             let rest =
-                last == "watch" || last == "audit"
+                ["watch", "audit", "shards"].contains(last)
                 ? "" : "&q=lantern&context=lantern+vault&alias=lantern&source_id=m1&topic=title+m2"
             return await node.call(aimed("\(line)?\(namespace)\(rest)"), by: agent)
         }

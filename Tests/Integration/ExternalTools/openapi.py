@@ -219,6 +219,7 @@ def node(call):
     position = call.answer_headers["X-Mneme-Position"]
     assert position.encode() in call("watch", namespace="home/**", Last_Event_ID=position)
     call("watch", after="0" * 32, expect=[410])
+    assert call("listShards")["shards"] == [] and call("findOwners", {"namespaces": ["home"]})["owners"] is None
     page = call("getFeed")
     assert page["memories"] and call("getFeed", after=page["position"], limit=5, wait=0)["restart"] is None
     assert call("getFeedQuery", {"text": "Tea"})["words"] == ["tea"]
@@ -266,11 +267,30 @@ def members(call, nodes):
     call("transferLeadership", {"wait_ms": 30000})
 
 
+def fleet(call, nodes):
+    """Leaves the second shard stopped, so that the changes of keys that follow are 202."""
+    assert call("getFleet")["id"] is None
+    call("foundFleet", {"name": "s1", "addresses": nodes.urls})
+    with Nodes(nodes.mneme, 1) as other:
+        call("addShard", {"name": "s2", "addresses": other.urls})
+        assert call("replaceShard", {"addresses": other.urls}, name="s2")["warnings"] == []
+        call("holdMoves", {"ttl_seconds": 60})
+        call("releaseHold")
+        call("beginMove", {"pattern": "far/**", "to": "s2", "dry_run": True})
+        number = str(call("beginMove", {"pattern": "far/**", "to": "s2"})["number"])
+        until("the move", lambda: call("getMove", number=number)["state"] == "done")
+        assert call("getFleet")["placements"]
+    number = str(call("beginMove", {"pattern": "near/**", "to": "s2"})["number"])
+    assert call("abortMove", number=number)["state"] == "aborted"
+
+
 def keys(call):
     call("whoAmI")
     signer = call("registerSigner", {"agent_id": "ada", "label": "laptop", "public_key": "3d" * 32})["name"]
     assert call("listSigners")["signers"] and not call("getSigner", name=signer)["revoked"]
     call("revokeSigner", name=signer)
+    call("setSubtreeRule", {"pattern": "org/finance/**", "governance": {"write": "registered"}})
+    assert call("listSubtreeRules")["subtrees"] and call("removeSubtreeRule", pattern="org/finance/**")["removed"]
     root = call("createKey", {"agent_id": "root", "grants": [{"may": ["admin"], "in": "**"}], "gradually": True})
     call("getStatus")
     call.headers = {"Authorization": "Bearer " + root["secret"]}
@@ -302,6 +322,7 @@ def main():
         for subject in (memories, approvals, messages, node):
             subject(call)
         members(call, nodes)
+        fleet(call, nodes)
         keys(call)
     unseen = set(call.operations) - call.succeeded - (call.called & NEVER_SUCCEED)
     faults = sorted(set(call.faults)) + [f"{name} is not called by openapi.py" for name in sorted(unseen)]

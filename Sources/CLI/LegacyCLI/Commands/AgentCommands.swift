@@ -87,7 +87,7 @@ enum AgentCommands {
     private static let approve = Subcommand("approve", "Approve an action and execute it", [actionID]) {
         call in
         let store = try await call.store()
-        let id = try await call.listedID(in: store, "/api/v1/pending", "pending", [("status", "pending")])
+        let id = try await call.listedID(among: store.undecided)
         let result = try await store.send("POST", StoreClient.path("pending", id) + "/approve")
         let votes = "\(result.integer("votes"))/\(result.integer("quorum"))"
         call.report(
@@ -99,7 +99,7 @@ enum AgentCommands {
 
     private static let reject = Subcommand("reject", "Reject an action", [actionID]) { call in
         let store = try await call.store()
-        let id = try await call.listedID(in: store, "/api/v1/pending", "pending", [("status", "pending")])
+        let id = try await call.listedID(among: store.undecided)
         do {
             let result = try await store.send("POST", StoreClient.path("pending", id) + "/reject")
             call.report(result, or: "rejected: \(id) (by \(result.string("decided_by")))")

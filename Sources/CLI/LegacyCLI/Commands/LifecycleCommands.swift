@@ -23,21 +23,34 @@ enum LifecycleCommands {
             "namespace": .optional(call["namespace"]), "pattern": .optional(call["pattern"]), "tier": .optional(tier),
         ])
         let store = try await call.store()
-        var keepsNothing = false
-        if !call.flag("dry-run") { keepsNothing = try await forgetDeletes(store, call) }
-        var count = 0
-        if call.flag("dry-run") || keepsNothing {
-            count = try await store.send("POST", "/api/v1/forget", conditions.adding("dry_run", true)).integer(
-                "would_delete")
-        }
+        // One namespace has one owner.
+        let counts =
+            call.flag("namespace")
+            ? [try await forgetMatching(conditions, in: store, call)]
+            : try await store.onEachShard { try await forgetMatching(conditions, in: $0, call) }
+        let count = counts.reduce(0, +)
         if call.flag("dry-run") {
             return call.report(["dry_run": true, "would_delete": .count(count)], or: "would forget \(count) memories")
         }
-        count =
-            keepsNothing
-            ? try await archive(conditions, in: store)
-            : try await store.send("POST", "/api/v1/forget", conditions).integer("deleted")
         call.report(["deleted": .count(count)], or: "forgot \(count) memories")
+    }
+
+    /// - Returns: the number of memories that were forgotten, or would be in a dry run.
+    private static func forgetMatching(
+        _ conditions: JSONValue, in store: StoreClient, _ call: Invocation
+    ) async throws -> Int {
+        if !call.flag("dry-run"), try await !forgetDeletes(store, call) {
+            return try await store.send("POST", "/api/v1/forget", conditions).integer("deleted")
+        }
+        let trial = try await store.send("POST", "/api/v1/forget", conditions.adding("dry_run", true))
+        return call.flag("dry-run") ? trial.integer("would_delete") : try await archive(conditions, in: store)
+    }
+
+    /// Adds up one count in the results of a fleet's shards.
+    private static func sum(_ results: [JSONValue], of key: String) -> JSONValue {
+        let members = results.flatMap { $0.objectValue?.members ?? [] }
+        return members.reduce([:] as JSONValue) { $0.adding($1.key, $1.value) }
+            .adding(key, .count(results.reduce(0) { $0 + $1.integer(key) }))
     }
 
     /// Whether the server deletes forgotten memories instead of archiving them. It reveals that setting only in the
@@ -194,7 +207,8 @@ enum LifecycleCommands {
     }
 
     static let collect = Subcommand("gc", "Remove expired memories") { call in
-        let result = try await call.store().send("POST", "/api/v1/gc")
+        let result = sum(
+            try await call.store().onEachShard { try await $0.send("POST", "/api/v1/gc") }, of: "expired_deleted")
         let reason = result["deferred"]?.stringValue.map { " (\($0))" } ?? ""
         call.report(result, or: "expired memories deleted: \(result.integer("expired_deleted"))\(reason)")
     }
@@ -207,9 +221,8 @@ enum LifecycleCommands {
         "list", "List archived memories, newest first", [.namespace, .limit(50), .offset]
     ) {
         call in
-        let rows = try await call.store().rows(
-            "/api/v1/archive", "archived", [("namespace", call["namespace"])], limit: call.count("limit"),
-            offset: call.count("offset"))
+        let rows = try await call.store().archived(
+            namespace: call["namespace"], limit: call.count("limit"), offset: call.count("offset"))
         call.report(
             list: "archived", rows, unit: "archived memories", none: "no archived memories",
             table: call.table(
@@ -225,9 +238,9 @@ enum LifecycleCommands {
         let store = try await call.store()
         // Do not treat the full id of a live memory as a prefix, or restoring `note-1` twice would also restore
         // `note-10`.
-        let id = try await call.listedID(in: store, "/api/v1/archive", "archived") {
-            try await store.find($0)?["memory"]?.string("id") == $0
-        }
+        let id = try await call.listedID(
+            among: { try await store.archived(limit: .max) },
+            isFullID: { try await store.find($0)?["memory"]?.string("id") == $0 })
         do {
             let result = try await store.send("POST", StoreClient.path("archive", id) + "/restore")
             call.report(result, or: "restored: \(MemoryText.shortID(id))")
@@ -246,12 +259,15 @@ enum LifecycleCommands {
         ]
     ) { call in
         let query = call.integer("older-than-days").map { "?older_than_days=\($0)" } ?? ""
-        let result = try await call.store().send("DELETE", "/api/v1/archive" + query)
+        let result = sum(
+            try await call.store().onEachShard { try await $0.send("DELETE", "/api/v1/archive" + query) }, of: "purged")
         call.report(result, or: "purged \(result.integer("purged")) archived memories")
     }
 
     private static let archiveStats = Subcommand("stats", "Count archived memories by namespace") { call in
-        let stats = try await call.store().get("/api/v1/archive/stats")
+        let parts = try await call.store().onEachShard { try await $0.get("/api/v1/archive/stats") }
+        let counts = parts.flatMap { $0.rows("by_namespace") }.sorted { $0.integer("count") > $1.integer("count") }
+        let stats = sum(parts, of: "archived_total").adding("by_namespace", .array(counts))
         call.report(
             stats,
             block: "archived: \(stats.integer("archived_total")) total"

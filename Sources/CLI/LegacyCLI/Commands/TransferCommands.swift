@@ -10,7 +10,7 @@ import Posix
 enum TransferCommands {
     static let export = Subcommand("export", "Print all memories, links and records as JSON") { call in
         guard call.host.isCalledAsAIMemory else { return try await call.store().printExport() }
-        let export = try await call.store().get("/api/v1/export?records=false")
+        let export = try await call.store().export()
         let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }
         call.print(block: export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)
     }
@@ -111,7 +111,7 @@ enum TransferCommands {
 extension StoreClient {
     /// Writes a consistent snapshot of the store as a database file that v0.6.3 can open.
     func writeSnapshot(to path: String) async throws {
-        try LegacySnapshot.write(try await get("/api/v1/export?records=false"), to: path)
+        try LegacySnapshot.write(try await export(), to: path)
     }
 }
 

@@ -43,6 +43,53 @@ struct StoreClient: Sendable {
 
     var agentID: String { options.agentID ?? "" }
 
+    /// Runs `body` on each shard of a fleet that owns a part of a namespace's subtree, or else once on this store.
+    func onEachShard<Value>(
+        within namespace: String? = nil, _ body: (StoreClient) async throws -> Value
+    ) async throws -> [Value] {
+        guard node == nil else { return [try await body(self)] }
+        return try await client.onEachShard(within: namespace) { shard in
+            try await body(shard === client ? self : StoreClient(endpoints: endpoints, options: shard.options))
+        }
+    }
+
+    func undecided() async throws -> [JSONValue] {
+        try await rows("/api/v1/pending", "pending", [("status", "pending")], limit: .max)
+    }
+
+    /// Returns the most recently archived memories.
+    func archived(namespace: String? = nil, limit: Int, offset: Int = 0) async throws -> [JSONValue] {
+        let (path, query) = ("/api/v1/archive", [("namespace", namespace)])
+        if namespace != nil { return try await rows(path, "archived", query, limit: limit, offset: offset) }
+        var skipped = 0
+        let parts = try await onEachShard { store in
+            skipped = store.options.shard == nil ? 0 : offset
+            return try await store.rows(
+                path, "archived", limit: min(limit, .max - skipped) + skipped, offset: offset - skipped)
+        }
+        let merged =
+            parts.count == 1 ? parts[0] : parts.joined().sorted { $0.string("archived_at") > $1.string("archived_at") }
+        return Array(merged.dropFirst(skipped).prefix(limit))
+    }
+
+    /// Returns an export without the records.
+    func export() async throws -> JSONValue {
+        Self.joined(exports: try await onEachShard { try await $0.get("/api/v1/export?records=false") })
+    }
+
+    /// Joins the exports of a fleet's shards. Every shard has all signers, and nothing else in common with another.
+    private static func joined(exports: [JSONValue]) -> JSONValue {
+        guard exports.count > 1, var whole = exports.first else { return exports.first ?? [:] }
+        let members = exports.flatMap { $0.objectValue?.members ?? [] }
+        for key in Set(members.filter { $0.value.arrayValue != nil }.map(\.key)) {
+            var seen = Set<JSONValue>()
+            whole = whole.adding(
+                key, .array(exports.flatMap { $0.rows(key) }.filter { key != "signers" || seen.insert($0).inserted }))
+        }
+        return whole.adding("count", .count(whole.rows("memories").count))
+            .adding("format_version", exports.map { $0.integer("format_version") }.max().map(JSONValue.count))
+    }
+
     static func path(_ parent: String, _ id: String) -> String { "/api/v1/\(parent)/" + QueryString.percentEncoded(id) }
 
     func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONValue {
@@ -117,21 +164,24 @@ struct StoreClient: Sendable {
 
     /// Prints an export. Its records come first, one per line, and are never all in memory.
     func printExport() async throws {
-        // This read starts the local node or finds one that responds, which the download then uses.
-        _ = try await get("/api/v1/memories?limit=0")
-        var splitter = ExportSplitter()
         var hasRecords = false
-        try await client.download("/api/v1/export") { bytes in
-            var text: [UInt8] = []
-            for record in splitter.consume(bytes) {
-                text += (hasRecords ? ",\n    " : "{\n  \"records\": [\n    ").utf8 + record
-                hasRecords = true
+        let exports = try await onEachShard { store -> JSONValue in
+            // This read starts the local node or finds one that responds, which the download then uses.
+            _ = try await store.get("/api/v1/memories?limit=0")
+            var splitter = ExportSplitter()
+            try await store.client.download("/api/v1/export") { bytes in
+                var text: [UInt8] = []
+                for record in splitter.consume(bytes) {
+                    text += (hasRecords ? ",\n    " : "{\n  \"records\": [\n    ").utf8 + record
+                    hasRecords = true
+                }
+                Console.write(String(decoding: text, as: UTF8.self))
+                return Console.outputFailure == nil
             }
-            Console.write(String(decoding: text, as: UTF8.self))
-            return Console.outputFailure == nil
+            return Console.outputFailure == nil ? try JSONValue.parse(splitter.rest) : [:]
         }
         guard Console.outputFailure == nil else { return }
-        var rest = try JSONValue.parse(splitter.rest).objectValue ?? JSONObject()
+        var rest = Self.joined(exports: exports).objectValue ?? JSONObject()
         rest["records"] = nil
         let text = JSONValue.object(rest).pretty
         Console.write((hasRecords ? "\n  ]," + text.dropFirst() : text) + "\n")

@@ -15,7 +15,9 @@ enum OpenAPIDocument {
     static let bytes: [UInt8] = json(of: Route.all + [Route.mcp { _ in APIResponse(status: 501) }]).encoded()
 
     static func json(of routes: [Route]) -> JSONValue {
-        let described = RouteDescription.groups.flatMap { group in group.value.map { (tag: group.key, route: $0) } }
+        let described = RouteDescription.groups.flatMap { group in
+            group.value.map { (tag: group.key, route: $0.withPartial) }
+        }
         var paths = JSONObject()
         var shapes = [failure]
         for route in routes {
@@ -107,7 +109,8 @@ enum OpenAPIDocument {
     private static let introduction = """
         A replicated memory store for AI agents. Any node can serve any request. `/api/v1` is the API of ai-memory \
         v0.6.3. `x-mneme-roles` names the role that a key needs for an operation. Every request may carry the W3C \
-        headers `traceparent` and `tracestate`. Future versions may add fields to responses.
+        headers `traceparent` and `tracestate`. In a fleet, `X-Mneme-Shard` confines a request to one shard, and \
+        names the shard that served a response. Future versions may add fields to responses.
         """
 
     private static let statusDescriptions = [

@@ -47,6 +47,8 @@ struct RouteDescription: Sendable {
         "namespaces": AgentDescriptions.namespaces, "approvals": AgentDescriptions.approvals,
         "messages": AgentDescriptions.messages, "watch": WatchDescriptions.all, "leases": LeaseDescriptions.all,
         "records": RecordDescriptions.all, "transfer": TransferDescriptions.all + FeedDescriptions.all,
-        "keys": KeyDescriptions.all, "node": NodeDescriptions.all, "cluster": ClusterDescriptions.all,
+        "keys": KeyDescriptions.all, "node": NodeDescriptions.all + ShardDescriptions.all,
+        "cluster": ClusterDescriptions.all + FleetDescriptions.all,
+        "moves": MoveDescriptions.all,
     ]
 }

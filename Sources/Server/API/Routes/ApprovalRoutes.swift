@@ -37,11 +37,13 @@ enum ApprovalRoutes {
 
     private static func pending(_ call: RouteCall) async throws -> APIResponse {
         let cursor = try PageCursor.read(call.query)
+        let isByTime = call.operations.isInFleet
         let page = try await call.operations.pending(
-            status: call.query.text("status"), limit: call.query.unsigned("limit"), before: cursor??.pendingPosition(),
+            status: call.query.text("status"), limit: call.query.unsigned("limit"),
+            before: isByTime ? nil : cursor??.pendingPosition(), after: isByTime ? cursor??.archivePosition() : nil,
             call.caller)
         return try await call.response(
-            page.value.fields(hasCursor: cursor != nil, PageCursor.init),
+            page.value.fields(hasCursor: cursor != nil) { isByTime ? PageCursor($0.position) : PageCursor(after: $0) },
             lists: ["pending": ListMember(page.value.rows) { $0.pendingAction($1, withReplaced: true) }], at: page.stamp
         )
     }

@@ -50,7 +50,8 @@ enum RecordRoutes {
     }
 
     static func fields(_ call: RouteCall, verbatim: String? = nil) throws(APIFailure) -> RecordFields {
-        if let key = call.query.keys.first(where: { !RouteCall.alwaysAllowed.contains($0) }) {
+        if let key = call.query.keys.first(where: { !RouteCall.alwaysAllowed.contains($0) && !call.isPartialOption($0) }
+        ) {
             throw .badRequest("unknown field '\(Validation.shortened(key))' in the query; all fields go in the body")
         }
         return try RecordFields(call.request, verbatim: verbatim)

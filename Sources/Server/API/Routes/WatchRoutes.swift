@@ -11,16 +11,29 @@ enum WatchRoutes {
         _ = try call.strictFields(query: ["namespace", "after"])
         // A browser reconnects with its original URL, so the header has the later position.
         let positions = [call.request.headers["last-event-id"], try call.query.text("after")]
-        let opened = try await call.operations.watch(
-            call.query.text("namespace").flatMap { $0.isEmpty ? nil : $0 },
-            after: positions.compactMap { $0 }.first { !$0.isEmpty }, call.caller)
-        var response = APIResponse.eventStream(startingWith: event(opened.position, nil))
+        let pattern = try call.query.text("namespace").flatMap { $0.isEmpty ? nil : $0 }
+        let after = positions.compactMap { $0 }.first { !$0.isEmpty }
         let isStopping: @Sendable () -> Bool = { [client = call.request.client] in client?.isEnding == true }
-        response.stream = { body in
-            var watch = opened
-            do {
+        if call.operations.isInFleet {
+            let watch = try await FleetWatch(call.operations, pattern, after: after, call.caller)
+            return await stream(from: watch.start) { body in
                 while !Task.isCancelled { try await body.write(watch.next(isStopping: isStopping, encode: event)) }
-            } catch let error as OperationError {
+            }
+        }
+        let opened = try await call.operations.watch(pattern, after: after, call.caller)
+        return stream(from: opened.position.description) { body in
+            var watch = opened
+            while !Task.isCancelled { try await body.write(watch.next(isStopping: isStopping, encode: event)) }
+        }
+    }
+
+    /// Returns a stream that begins with a position, and ends with an event for the error that `send` throws.
+    private static func stream(
+        from position: String, _ send: @escaping @Sendable (BodyWriter) async throws -> Void
+    ) -> APIResponse {
+        var response = APIResponse.eventStream(startingWith: event(position, nil))
+        response.stream = { body in
+            do { try await send(body) } catch let error as OperationError {
                 let failure = APIResponse(error)
                 let data = try JSONValue.parse(failure.body).adding("status", .count(failure.status))
                 try await body.write(Array("event: error\nretry: 1000\ndata: \(data.text)\n\n".utf8))
@@ -29,7 +42,7 @@ enum WatchRoutes {
         return response
     }
 
-    @Sendable private static func event(_ position: WatchPosition, _ change: Change?) -> [UInt8] {
+    @Sendable private static func event(_ position: String, _ change: Change?) -> [UInt8] {
         guard let change else { return Array(": progress\nid: \(position)\n\n".utf8) }
         return Array("id: \(position)\ndata: ".utf8) + document(change).encoded() + [0x0a, 0x0a]
     }

@@ -92,14 +92,28 @@ struct ResourceReader: Sendable {
 
     /// Returns the URIs that may have changed after a position in the store's change stream, and the latest position.
     /// With nil, only the latest position is returned.
-    func updated(_ uris: [String], after position: Int?) async throws -> (updated: [String], last: Int) {
-        let changed = try await operations.changed(after: position.map { Int64($0) }, caller).value
+    func updated(_ uris: [String], after position: JSONValue?) async throws -> (updated: [String], last: JSONValue) {
+        let (changed, last) = try await changes(after: position)
         var updated: [String] = []
         for uri in uris where !changed.isEmpty {
             guard let resource = Resource(uri: uri), try await isAffected(resource, by: changed) else { continue }
             updated.append(uri)
         }
-        return (updated, Int(changed.last))
+        return (updated, last)
+    }
+
+    /// A position is a number, or in a fleet an object with a number for each shard.
+    private func changes(after position: JSONValue?) async throws -> (ChangeSummary, last: JSONValue) {
+        guard operations.isInFleet else {
+            let changed = try await operations.changed(after: position?.integerValue.map { Int64($0) }, caller).value
+            return (changed, .integer(changed.last))
+        }
+        var known: [String: Int64]? = position?.isNull == false ? [:] : nil
+        for member in position?.objectValue?.members ?? [] {
+            known?[member.key] = member.value.integerValue.map { Int64($0) }
+        }
+        let (changed, last) = try await operations.changed(afterEach: known, caller)
+        return (changed, .object(JSONObject(last.map { ($0.key, .integer($0.value)) })))
     }
 
     private func isAffected(_ resource: Resource, by changed: ChangeSummary) async throws -> Bool {

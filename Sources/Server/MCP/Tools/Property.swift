@@ -75,6 +75,8 @@ struct Property: Sendable {
     static let viewingNamespace = text("as_agent", "Only memories visible to this namespace.").advanced
     static let version = integer("expected_version", "From memory_get; fails if changed since.")
     static let versionAlias = integer("version").unlisted
+    /// The error of a read that lacks a shard names this argument.
+    static let partial = flag("partial").unlisted
     static let dryRun = flag("dry_run", "Only count.")
     static let lease = text("lease", "From memory_lease_acquire; fails if that lease has ended.")
     static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").advanced

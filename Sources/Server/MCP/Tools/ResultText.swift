@@ -18,7 +18,10 @@ enum TOONTable: String {
     }
 
     func text(of result: JSONValue) -> String {
-        let keys = ["count", "mode", "tokens_used", "budget_tokens", "truncated", "next_offset", "hint", "warning"]
+        let keys = [
+            "count", "mode", "tokens_used", "budget_tokens", "truncated", "next_offset", "hint", "warning",
+            "missing_shards",
+        ]
         let summary = keys.compactMap { key in result[key].map { "\(key):\(Self.cell($0))" } }
         var text = summary.isEmpty ? "" : summary.joined(separator: "|") + "\n"
         if let standards = result["standards"]?.arrayValue ?? result["standard"].map({ [$0] }) {

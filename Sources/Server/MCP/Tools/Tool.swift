@@ -77,7 +77,10 @@ struct Tool: Sendable {
     private static let leaseArguments = [Property.lease, .text("if_lease")]
 
     /// The tool's own arguments, and those that `run` handles for every tool.
-    var accepted: [Property] { properties + [.viewingNamespace] + (isGuardable ? Self.leaseArguments : []) }
+    var accepted: [Property] {
+        properties + [.viewingNamespace] + (isGuardable ? Self.leaseArguments : [])
+            + (effect == .reads ? [.partial] : [])
+    }
     var usage: String {
         let names = properties.filter(\.isListed).map(\.name)
         return "\(name) takes \(names.isEmpty ? "no arguments" : names.joined(separator: ", "))"
@@ -142,8 +145,14 @@ struct Tool: Sendable {
         let arguments = try ToolArguments(call.arguments, for: self)
         call.arguments = arguments.values
         call.caller = call.caller.viewing(from: call.name("as_agent"))
+        if effect == .reads, call.operations.isInFleet {
+            (call.caller.acceptsPartial, call.caller.missingShards) = (
+                call.flag(Property.partial.name), MissingShards()
+            )
+        }
         do {
-            return try await text(of: handler(call).adding("warning", arguments.warning.map { .string($0) }), call)
+            let result = try await handler(call).adding("warning", arguments.warning.map { .string($0) })
+            return text(of: result.naming(missingShards: call.caller.missingShards?.names ?? []), call)
         } catch {
             // A misnamed argument is often the cause of the failure.
             var failure = CallFailure(error)
@@ -197,6 +206,13 @@ struct Tool: Sendable {
 }
 
 extension JSONValue {
+    /// Adds the shards that a result lacks: as a member of an object, or as the last line of a text.
+    fileprivate func naming(missingShards names: [String]) -> JSONValue {
+        guard !names.isEmpty else { return self }
+        guard let text = stringValue else { return adding("missing_shards", .strings(names)) }
+        return .string("\(text)\nmissing_shards: \(names.joined(separator: ", ")); their memories are left out.")
+    }
+
     /// Whether this object requests a dry run, in any common spelling and with any value other than false or null.
     public var asksForDryRun: Bool {
         ["dry_run", "dryRun", "dry-run", "dryrun"].contains { self[$0].map { !$0.isNull && $0 != false } ?? false }

@@ -21,6 +21,7 @@ extension MemoryOperations {
         if capabilities.reduce(0, { $0 + $1.utf8.count }) > Validation.metadataBytesMax / 2 {
             throw .invalid("capabilities exceed max size of \(Validation.metadataBytesMax / 2) bytes together")
         }
+        try requireRoot(caller)
         let now = now()
         let command = AgentCommand(
             agentID: id, agentType: type, capabilities: capabilities, id: freshID(), at: now.text)
@@ -34,6 +35,7 @@ extension MemoryOperations {
     public func agents(
         id agentID: String? = nil, limit: Int? = nil, offset: Int = 0, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(agents: [AgentRegistration], total: Int)> {
+        try requireRoot(caller)
         let own = caller.permit.flatMap { $0.may(.read, in: "_agents") ? nil : $0.key.agentID }
         return try await query("agents", caller) { (reader, now) throws(StoreError) in
             if let agentID, !caller.canSee(agent: agentID) { return (agents: [], total: 0) }
@@ -44,14 +46,20 @@ extension MemoryOperations {
 
     /// Returns one page of actions that are or were queued for approval.
     /// - Parameter before: Return only actions requested before the action with this number.
+    /// - Parameter after: The cursor of a fleet, in place of `before`.
     public func pending(
-        status: String?, limit: Int?, before: Int64?, _ caller: Caller
+        status: String?, limit: Int?, before: Int64?, after: TimePosition? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Page<PendingAction>> {
         let limit = min(limit ?? Self.pendingDefault, PageLimits.rowsMax)
-        return try await pagedQuery("pending", caller) { (reader, now) throws(StoreError) in
-            let rows = try reader.selectPending(status: status, limit: limit, before: before, now: now.text)
-            return try reader.page(rows, limit: limit)
+        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+            try await pagedQuery("pending", caller) { (reader, now) throws(StoreError) in
+                let rows = try reader.selectPending(
+                    status: status, limit: limit, before: before, after: after, now: now.text)
+                return try reader.page(rows, limit: limit)
+            }
         }
+        if let own { return own }
+        return try await gatherPending(status: status, limit: limit, after: after, caller)
     }
 
     /// Approves a pending action, which is executed once it has enough approvals.
@@ -83,6 +91,7 @@ extension MemoryOperations {
 
     private func decide(id: String, isApproval: Bool, _ caller: Caller) async throws(OperationError) -> Committed {
         try check(Validation.id(id))
+        try await requireHolder(of: IDSearch(.pending, [id]), caller)
         let now = try await synchronizedNow()
         // The TTL of an approved memory is counted from the command's time.
         let command = DecideCommand(

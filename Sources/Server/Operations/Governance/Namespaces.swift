@@ -8,8 +8,20 @@ extension MemoryOperations {
 
     /// Lists the namespaces with the number of live memories in each.
     public func namespaces(_ caller: Caller) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
-        try await query("namespaces", caller) { (reader, now) throws(StoreError) in
-            try reader.namespaceCounts(now: now.text)
+        try await namespaceCounts(prefix: nil, caller)
+    }
+
+    func namespaceCounts(
+        prefix: String?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
+        let own = try await alone(within: .subtree(prefix), caller) { (caller) throws(OperationError) in
+            try await query("namespaces", caller) { (reader, now) throws(StoreError) in
+                try reader.namespaceCounts(prefix: prefix, now: now.text)
+            }
+        }
+        if let own { return own }
+        return try await merge(gather(NamespaceCountsCall(prefix: prefix), within: .subtree(prefix), caller)) {
+            Array($0.joined()).largestFirst
         }
     }
 
@@ -17,9 +29,13 @@ extension MemoryOperations {
     public func namespaceNames(
         after cursor: String, limit: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
-        try await query("namespace names", caller) { (reader, now) throws(StoreError) in
-            try reader.namespaceNames(after: cursor, limit: limit, now: now.text)
+        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+            try await query("namespace names", caller) { (reader, now) throws(StoreError) in
+                try reader.namespaceNames(after: cursor, limit: limit, now: now.text)
+            }
         }
+        if let own { return own }
+        return try await gatherNames(NamespaceNamesCall(after: cursor, limit: limit, withStandard: false), caller)
     }
 
     /// Returns the namespace tree with memory counts, optionally limited to the subtree at `prefix`.
@@ -32,9 +48,14 @@ extension MemoryOperations {
         try check(root.flatMap(Validation.namespace), of: "namespace_prefix")
         let depth = min(depth ?? .max, Validation.namespaceSegmentsMax)
         let limit = min(max(1, limit ?? Self.taxonomyLimitDefault), Self.taxonomyLimitMax)
-        return try await query("taxonomy", caller) { (reader, now) throws(StoreError) in
-            try reader.taxonomy(prefix: root, depth: depth, limit: limit, now: now.text)
+        let own = try await alone(within: .subtree(root), caller) { (caller) throws(OperationError) in
+            try await query("taxonomy", caller) { (reader, now) throws(StoreError) in
+                try reader.taxonomy(prefix: root, depth: depth, limit: limit, now: now.text)
+            }
         }
+        if let own { return own }
+        let counts = try await namespaceCounts(prefix: root, caller)
+        return counts.with(Taxonomy(counts.value, prefix: root, depth: depth, limit: limit))
     }
 
     /// Returns the standard of a namespace, or nil if it has none, and the subtree policies that also hold there.
@@ -42,7 +63,7 @@ extension MemoryOperations {
         of namespace: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(own: NamespaceStandard?, subtrees: [BoundPolicy])> {
         try check(Validation.namespace(namespace))
-        return try await query("standard", caller, isBrief: true) { (reader, _) throws(StoreError) in
+        return try await standardsQuery("standard", caller, isBrief: true) { (reader, _) throws(StoreError) in
             (try reader.standard(of: namespace), try reader.subtreePolicies(over: namespace))
         }
     }
@@ -54,7 +75,7 @@ extension MemoryOperations {
         (chain: [String], standards: [NamespaceStandard], subtrees: [BoundPolicy])
     > {
         try check(Validation.namespace(namespace))
-        return try await query("standards", caller) { (reader, _) throws(StoreError) in
+        return try await standardsQuery("standards", caller) { (reader, _) throws(StoreError) in
             let chain = try reader.standardChain(of: namespace)
             return (chain, try reader.standards(along: chain), try reader.subtreePolicies(over: namespace))
         }
@@ -71,6 +92,8 @@ extension MemoryOperations {
         try check(Validation.namespace(namespace))
         try check(memoryID.flatMap(Validation.id))
         try check(parent.flatMap(Validation.namespace))
+        try requireOneShard(forStandardOf: namespace)
+        try await requireHolder(of: IDSearch(.live, memoryID.map { [$0] } ?? []), writing: namespace, caller)
         let (policy, now) = (try governance.map(Self.policy), now())
         if policy?.requiresSignature == true { try await requireSignatures(caller) }
         if policy != nil, namespace == Grant.everywhere || namespace.hasSuffix("/**"),
@@ -92,12 +115,13 @@ extension MemoryOperations {
     /// Clears the standard of a namespace and returns whether one was set.
     public func clearStandard(of namespace: String, _ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try check(Validation.namespace(namespace))
+        try requireWriter(of: [namespace], caller)
         let cleared = try await submitCounting(
             .clearStandard(ClearStandardCommand(namespace: namespace)), caller, at: now())
         return cleared.with(cleared.value > 0)
     }
 
-    private static func policy(_ value: JSONValue) throws(OperationError) -> GovernancePolicy {
+    static func policy(_ value: JSONValue) throws(OperationError) -> GovernancePolicy {
         let policy: GovernancePolicy
         do { policy = try GovernancePolicy(value) } catch { throw .invalid("invalid governance: \(error.reason)") }
         try check(policy.validationError, of: "governance")

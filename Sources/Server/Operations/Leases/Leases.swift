@@ -1,7 +1,7 @@
 // Acquiring, renewing, releasing and listing leases.
 
 /// A lease that is held or awaited.
-public struct LeaseStatus: Sendable {
+public struct LeaseStatus: Sendable, Codable {
     public var name: String
     /// Nil between the end of the lease and its grant to the first in line.
     public var holder: LeaseClaim?
@@ -24,6 +24,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Lease> {
         let (name, ttlSeconds) = try (Self.leaseName(name), Self.leaseSeconds(ttlSeconds, "ttl_secs", atLeast: 1))
         let deadline = try ContinuousClock.now + .seconds(Self.leaseSeconds(waitSeconds, "wait_secs", atLeast: 0))
+        try requireWriter(of: [name], taking: waitSeconds, caller)
         let ticket = caller.idempotency.map { $0.fingerprint(of: caller.effectiveAgentID) } ?? freshID()
         while true {
             let waits = ContinuousClock.now < deadline
@@ -60,6 +61,7 @@ extension MemoryOperations {
     public func lease(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<LeaseStatus> {
         let name = try Self.leaseName(name)
         try caller.authorize(.read, in: name)
+        try requireOwner(of: name, caller)
         let found = try await leases(named: name, caller)
         guard let status = found.value.first else {
             throw OperationError(.notFound("the lease '\(name)' has no holder"), at: found.stamp)
@@ -69,7 +71,11 @@ extension MemoryOperations {
 
     /// Returns the leases that the caller may see, ordered by name.
     public func leases(_ caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]> {
-        try await leases(named: nil, caller)
+        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+            try await leases(named: nil, caller)
+        }
+        if let own { return own }
+        return try await gatherLeases(caller)
     }
 
     private func leases(named name: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]> {
@@ -106,6 +112,7 @@ extension MemoryOperations {
         try caller.authorize(.write, in: name)
         // An invalid agent id is an error, and does not make the caller anonymous.
         _ = try agentID(of: caller)
+        try requireWriter(of: [name], caller)
         try await endExpiredLeases()
         return try await submit(.lease(LeaseCommand(name: name, action)), caller, at: synchronizedNow())
     }

@@ -12,6 +12,7 @@ extension MemoryOperations {
         input.content = Self.withoutBlankEnds(text)
         try check(Validation.content(input.content))
         try caller.authorize(.write)
+        try requireWriter(of: [namespace], caller)
         try await requireLevel(FeatureLevel.history, for: "remember", caller)
         DerivedTitle.assign(to: &input)
         (input.namespace, input.source, input.tier) = (namespace, source, .long)
@@ -51,8 +52,12 @@ extension MemoryOperations {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
         }
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
-        return try await query("list", caller) { (reader, now) throws(StoreError) in
-            try reader.current(inProject: namespace, range, filter: filter, now: now.text)
+        let own = try await alone(within: ShardReach(project: namespace), caller) { (caller) throws(OperationError) in
+            try await query("list", caller) { (reader, now) throws(StoreError) in
+                try reader.current(inProject: namespace, range, filter: filter, now: now.text)
+            }
         }
+        if let own { return own }
+        return try await gatherCurrent(inProject: namespace, range, filter: filter, caller)
     }
 }

@@ -1,6 +1,6 @@
 /// A summary of the changes after a position in the change stream, for clients that only need to know what to read
 /// again.
-public struct ChangeSummary: Sendable {
+public struct ChangeSummary: Sendable, Codable {
     public var memoryIDs = Set<String>()
     public var namespaces = Set<String>()
     /// The namespaces whose standard (the memory that holds a namespace's rules and policy) was set or cleared.
@@ -21,7 +21,9 @@ public struct ChangeSummary: Sendable {
             if change.kind != .stored, change.kind != .restored { hasRemovals = true }
         case .linked, .unlinked, .invalidated: memoryIDs.formUnion([change.id, change.other ?? change.id])
         case .standardSet, .standardCleared: standards.insert(change.id)
+        case .handover: isIncomplete = true
         case .queued, .voted, .decided, .purged, .aliased, .key, .signer, .recordPut, .recordDeleted, .recalled: break
+        case .movedIn, .movedOut: break
         }
     }
 }
@@ -39,7 +41,7 @@ extension MemoryOperations {
             // A position beyond the end of the stream comes from a store that has since been replaced.
             names.isIncomplete = page.hasGap || page.changes.count == Self.changesMax || position ?? 0 > page.last
             for change in page.changes {
-                if let seen = try reader.redacted(change) {
+                if let seen = change.kind == .handover ? change : try reader.redacted(change) {
                     names.add(seen)
                 } else {
                     names.standards.formUnion(try reader.standards(affectedBy: change))
@@ -51,6 +53,17 @@ extension MemoryOperations {
 
     /// Returns one page of the names of the visible namespaces that have a standard, in byte order.
     public func namespacesWithStandard(
+        after cursor: String, limit: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[String]> {
+        guard isInFleet else { return try await ownNamespacesWithStandard(after: cursor, limit: limit, caller) }
+        let inherited = try await standardsQuery("standard names", caller) { (reader, _) throws(StoreError) in
+            try reader.namespacesInheritedByKey()
+        }
+        let call = NamespaceNamesCall(after: cursor, limit: limit, withStandard: true)
+        return try await gatherNames(call, adding: inherited.value, caller)
+    }
+
+    func ownNamespacesWithStandard(
         after cursor: String, limit: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
         try await query("standard names", caller) { (reader, _) throws(StoreError) in

@@ -41,6 +41,7 @@ extension MemoryOperations {
         let namespace = MessageRow.inbox(of: target)
         try check(Validation.agentID(target) ?? Validation.title(title))
         try check(Validation.content(payload) ?? Validation.namespace(namespace))
+        try requireWriter(of: [namespace], caller)
         let sender = try agentID(of: caller)
         let now = try await synchronizedNow()
         var input = CreateInput()
@@ -72,6 +73,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(owner: String, namespace: String, messages: Page<Memory>)> {
         let owner = try agentID(of: caller)
         let namespace = MessageRow.inbox(of: owner)
+        try requireOwner(of: namespace, caller)
         var query = ListQuery(namespace: namespace, limit: min(limit ?? Self.inboxDefault, Self.inboxMax))
         query.isUnreadOnly = isUnreadOnly
         return try await pagedQuery("inbox", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
@@ -89,12 +91,34 @@ extension MemoryOperations {
         var list = ListQuery(namespace: namespace, limit: min(limit ?? Self.sessionDefault, Self.sessionMax))
         list.onlyInbox = caller.ownInbox(naming: namespace) ?? ""
         let id = freshID()
-        return try await query("session", caller) { [list] (reader, now) throws(StoreError) in
+        let isGathered = isInFleet
+        var start = try await standardsQuery("session", caller) { [list] (reader, now) throws(StoreError) in
             var shown = Set<String>()
             let standards = try reader.standards(along: reader.standardChain(of: namespace ?? "*"))
                 .compactMap(\.memory).filter { shown.insert($0.id).inserted }
-            let memories = try reader.list(list, now: now.text).filter { !shown.contains($0.id) }
-            return SessionStart(id: id, memories: memories, standards: standards)
+            return SessionStart(
+                id: id, memories: isGathered ? [] : try reader.list(list, now: now.text), standards: standards)
         }
+        if isGathered, list.limit > 0 {
+            let page = try await gatherList(list, counts: false, caller)
+            if case .loaded(let memories) = page.value.rows { start.value.memories = memories }
+            start.stamp = page.stamp
+        }
+        let shown = Set(start.value.standards.map(\.id))
+        start.value.memories.removeAll { shown.contains($0.id) }
+        return start
+    }
+
+    /// Returns the standards that accompany a recall which the caller has just made. In a fleet, those of a shard that
+    /// does not answer promptly are left out and reported, so that a recall depends only on the owners of its hits.
+    public func standards(afterRecallIn namespace: String?, _ caller: Caller) async throws(OperationError) -> [Memory] {
+        var caller = caller
+        if isInFleet {
+            (caller.acceptsPartial, caller.waitMillisecondsMax) = (true, min(caller.waitMillisecondsMax, 1_000))
+        } else {
+            // A node's state only moves forward, so it is at least as fresh as it was for the recall.
+            caller.consistency = .stale(ageMillisecondsMax: nil)
+        }
+        return try await startSession(namespace: namespace, limit: 0, caller).value.standards
     }
 }

@@ -55,6 +55,12 @@ extension MemoryOperations {
         try check(made.agentFilter.flatMap(Validation.agentID), of: "agent_filter")
         try check(Validation.events(input.events))
         try check(input.url.flatMap { WebhookURL.problem($0) })
+        if let filter = made.namespaceFilter {
+            try requireWriter(of: [filter], caller)
+        } else {
+            try requireOnlyShard(caller)
+        }
+        try await registerSubscriber(agent, caller)
         let now = now()
         let command = SubscribeCommand(
             id: made.id, url: made.url, events: Validation.eventNames(input.events).joined(separator: ","),
@@ -75,8 +81,10 @@ extension MemoryOperations {
         let owner = try agentID(of: caller)
         let command: UnsubscribeCommand
         if let id {
+            try await requireHolder(of: IDSearch(.subscription, [id]), caller)
             command = UnsubscribeCommand(id: id)
         } else if let namespace {
+            try requireWriter(of: [namespace], caller)
             command = UnsubscribeCommand(id: nil, owner: owner, namespace: namespace)
         } else {
             throw .invalid("id or (agent_id, namespace) required")
@@ -92,6 +100,16 @@ extension MemoryOperations {
     /// Lists subscriptions, optionally those of one owner. Non-admin keys see only their own.
     public func subscriptions(owner: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[Subscription]>
     {
+        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+            try await ownSubscriptions(owner: owner, caller)
+        }
+        if let own { return own }
+        return try await gatherSubscriptions(owner: owner, caller)
+    }
+
+    private func ownSubscriptions(
+        owner: String?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[Subscription]> {
         try await query("subscriptions", caller) { (reader, _) throws(StoreError) in
             try reader.subscriptions(owner: owner).filter { subscription in
                 // Non-admin keys see only their own subscriptions, because a webhook URL often contains a secret.
@@ -127,6 +145,7 @@ extension MemoryOperations {
     /// Schedules one delivery to be resent, or all dead-lettered deliveries if `delivery` is nil. Returns how many were
     /// scheduled.
     public func resend(to id: String, delivery: Int64?, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        try await requireHolder(of: IDSearch(.subscription, [id]), caller)
         let refused = try await query("resend", caller, needs: .admin) { (reader, _) throws(StoreError) -> [Int64]? in
             guard try reader.subscriptions(owner: nil).contains(where: { $0.id == id }) else { return nil }
             return try reader.deadLetters(of: id, limit: Self.deliveriesMax).map(\.change)

@@ -22,11 +22,13 @@ public struct ChangeListener: Sendable {
 
 /// An open watch, which returns every change after its position that the caller may see, in log order.
 public struct Watch: Sendable {
-    /// Encodes a change and the position after it. Without a change it encodes a progress report.
-    public typealias Encoder = @Sendable (WatchPosition, Change?) -> [UInt8]
+    /// Encodes a change and the text of the position after it. Without a change it encodes a progress report.
+    public typealias Encoder = @Sendable (String, Change?) -> [UInt8]
 
     /// A page ends once it has this size. A watcher that stops reading holds one page.
     private static let pageBytes = 16 << 10
+    /// The same bound for a page that goes to the node of a `FleetWatch`.
+    private static let pageChangesMax = 256
 
     /// Everything before this position has been returned.
     public fileprivate(set) var position: WatchPosition
@@ -47,44 +49,95 @@ public struct Watch: Sendable {
             position.number = max(position.number, news.quietThrough)
             isBehind = news.hasChanges
         }
+        if listener.operations.isInFleet { throw .unavailable("this cluster is now part of a fleet; resume the watch") }
         if isStopping() { throw OperationError(.service(.unavailable(reason: "this node is stopping"))) }
         var bytes = isBehind ? try await readPage(encode) : []
         if progressDue <= .now {
             lastProgress = .now
-            bytes += encode(position, nil)
+            bytes += encode(position.description, nil)
         }
         listener.caller.ticket?.spend(bytes: bytes.count)
         return bytes
     }
 
     private mutating func readPage(_ encode: @escaping Encoder) async throws(OperationError) -> [UInt8] {
-        let (operations, caller, start, namespaces) = (listener.operations, listener.caller, position, namespaces)
+        let page = try await read { [start = position, namespaces] (reader) throws(StoreError) in
+            var bytes: [UInt8] = []
+            let scan = try reader.scanChanges(after: start.number) { (change) throws(StoreError) in
+                if let seen = try reader.watched(change, in: namespaces) {
+                    bytes += encode(WatchPosition(cluster: start.cluster, number: change.number).description, seen)
+                }
+                return bytes.count < Self.pageBytes
+            }
+            return scan.map { (scan: $0, bytes: bytes) }
+        }
+        position.number = page.scan.through
+        isBehind = !page.scan.isComplete
+        return page.bytes
+    }
+
+    /// Returns this shard's next page for a `FleetWatch`. Until the deadline, it waits for one that is not empty.
+    func changes(waitingUntil deadline: ContinuousClock.Instant) async throws(OperationError) -> ShardChanges {
+        var page = ShardChanges(position: position)
+        repeat {
+            let news = try await listener.wait { deadline <= .now || listener.caller.client?.isEnding == true }
+            page.position.number = max(page.position.number, news.quietThrough)
+            if news.hasChanges { page = try await changes(after: page.position) }
+            if listener.caller.client?.isEnding == true { break }
+        } while page.isComplete && page.changes.isEmpty && ContinuousClock.now < deadline && !Task.isCancelled
+        return page
+    }
+
+    private func changes(after start: WatchPosition) async throws(OperationError) -> ShardChanges {
+        let reach = ShardReach(namespaces).limited(to: listener.caller.readableNamespaces)
+        let followsMoves = listener.caller.confinedShard == nil
+        return try await read { (reader) throws(StoreError) -> ShardChanges? in
+            var page = ShardChanges(position: start)
+            let scan = try reader.scanChanges(after: start.number) { (change) throws(StoreError) in
+                if followsMoves, let handover = try change.handover(), reach.overlaps(handover.subtree) {
+                    (page.handover, page.handoverNumber) = (handover, change.number)
+                } else if var seen = try reader.watched(change, in: namespaces) {
+                    seen.before = nil
+                    page.changes.append(seen)
+                }
+                return page.handover == nil && page.changes.count < Self.pageChangesMax
+            }
+            guard let scan, let fleet = reader.fleet else { return nil }
+            page.position.number = page.handover == nil ? scan.through : page.handoverNumber - 1
+            page.isComplete = scan.isComplete
+            page.isLast = scan.isComplete && !reach.owners(in: fleet.map).contains(fleet.shardName)
+            return page
+        }
+    }
+
+    /// - Parameter body: Returns nil if the changes that it needs are no longer retained.
+    private func read<Page: Sendable>(
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Page?
+    ) async throws(OperationError) -> Page {
+        let (operations, caller) = (listener.operations, listener.caller)
+        try operations.requireListed()
         // There is no deadline, because a stream that has started can no longer be rejected.
         var context = ReadContext(client: caller.client, name: "watch")
         context.skipsOpenTransaction = true
-        let page: (scan: ChangeScan?, bytes: [UInt8])
+        let page: Page?
         do throws(ServiceError) {
             page = try await operations.service.read(context, in: nil) { (unconfined) throws(StoreError) in
-                let reader = unconfined.viewed(from: caller.asAgent).restricted(to: caller.readableNamespaces)
-                var bytes: [UInt8] = []
-                let scan = try reader.scanChanges(after: start.number) { (change) throws(StoreError) in
-                    if change.isWatched(in: namespaces), let seen = try reader.redacted(change),
-                        seen.isWatched(in: namespaces)
-                    {
-                        bytes += encode(WatchPosition(cluster: start.cluster, number: change.number), seen)
-                    }
-                    return bytes.count < Self.pageBytes
-                }
-                return (scan, bytes)
+                try body(unconfined.viewed(from: caller.asAgent).restricted(to: caller.readableNamespaces))
             }
         } catch {
             throw operations.failure(error, during: "watch")
         }
         try operations.reauthenticate(caller)
-        guard let scan = page.scan else { throw .positionTooOld }
-        position.number = scan.through
-        isBehind = !scan.isComplete
-        return page.bytes
+        guard let page else { throw .positionTooOld }
+        return page
+    }
+}
+
+extension StoreReader {
+    /// Returns the change as a watch of these namespaces reports it, or nil if it does not.
+    fileprivate func watched(_ change: Change, in watched: NamespaceSet?) throws(StoreError) -> Change? {
+        guard change.isWatched(in: watched), let seen = try redacted(change) else { return nil }
+        return seen.isWatched(in: watched) ? seen : nil
     }
 }
 
@@ -98,9 +151,9 @@ extension Change {
 }
 
 extension OperationError {
-    fileprivate static let positionTooOld = lostPosition("the changes after this position are no longer retained")
+    static let positionTooOld = lostPosition("the changes after this position are no longer retained")
 
-    fileprivate static func lostPosition(_ cause: String) -> OperationError {
+    static func lostPosition(_ cause: String) -> OperationError {
         OperationError(
             .gone("\(cause); list the memories again, and watch from the X-Mneme-Position header of that list"))
     }
@@ -146,7 +199,7 @@ extension MemoryOperations {
     }
 
     /// Refuses a pattern of which the caller may read nothing, because that watch would stay silent for ever.
-    private func watchedNamespaces(_ pattern: String, _ caller: Caller) throws(OperationError) -> NamespaceSet? {
+    func watchedNamespaces(_ pattern: String, _ caller: Caller) throws(OperationError) -> NamespaceSet? {
         if pattern == "*" { throw .invalid("'*' matches no other namespace; use ** to watch all") }
         let grant = Grant(.read, in: pattern)
         guard let namespaces = NamespaceSet(.read, by: [grant]) else { return nil }

@@ -1,5 +1,5 @@
 /// A point in one cluster's change stream, valid on each of its nodes. Clients treat its text as opaque.
-public struct WatchPosition: Hashable, Sendable, CustomStringConvertible {
+public struct WatchPosition: Hashable, Sendable, CustomStringConvertible, Codable {
     /// The cluster's identity. A restored cluster has a new one, because it reuses log indexes for other changes.
     var cluster: UInt64
     /// Every change up to this number is before the position.
@@ -12,6 +12,15 @@ public struct WatchPosition: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension WatchPosition {
+    /// Parses the position of a fleet, which has one for each shard.
+    static func list(parsing text: String) throws(OperationError) -> [WatchPosition] {
+        let (bytes, length) = (Array(text.utf8), 32)
+        guard bytes.count > length, bytes.count % length == 0 else { return [try WatchPosition(parsing: text)] }
+        return try stride(from: 0, to: bytes.count, by: length).map { start throws(OperationError) in
+            try WatchPosition(parsing: String(decoding: bytes[start..<start + length], as: UTF8.self))
+        }
+    }
+
     init(parsing text: String) throws(OperationError) {
         let halves = [UInt8](hexadecimal: text, count: 16).map { bytes in
             [bytes[..<8], bytes[8...]].map { $0.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }

@@ -11,6 +11,7 @@ extension MemoryOperations {
         let command = WriteRecordsCommand(steps)
         // Apply checks this too, but not for a retry, whose stored outcome may belong to another key of the agent.
         if let reason = caller.permit.flatMap(command.denialReason) { throw OperationError(.denied(by: reason)) }
+        try requireWriter(ofRecords: steps.map(\.access.selection), caller)
         try await requireLevel(FeatureLevel.records, for: "writing records", caller)
         try await requireLevel(Command.writeRecords(command).featureLevel, for: "storing vectors", caller)
         let committed = try await submit(.writeRecords(command), caller, at: synchronizedNow())
@@ -32,15 +33,11 @@ extension MemoryOperations {
             try await requireLevel(FeatureLevel.externalVectors, for: "searching by a vector", caller)
         }
         try await requireLevel(FeatureLevel.records, for: "reading records", caller)
-        let isBrief = queries.count <= Self.briefReadsMax && queries.allSatisfy { $0.key != nil }
-        let found: Stamped<[RecordPage<StoredRecord>]>
-        if queries.contains(where: { $0.search != nil }) {
-            found = try await searchRecords(queries, caller)
-        } else {
-            found = try await query("records", caller, isBrief: isBrief) { (reader, now) throws(StoreError) in
-                try reader.records(queries, at: now.nanoseconds)
-            }
+        let own = try await alone(within: .union(queries.map { ShardReach($0.selection) }), caller) {
+            (caller) throws(OperationError) in
+            try await recordPages(queries, caller)
         }
+        let found = if let own { own } else { try await gatherRecords(addingBases(to: queries, caller), caller) }
         for (index, page) in found.value.enumerated() {
             guard let mismatch = page.mismatch, let vector = queries[index].vector else { continue }
             throw OperationError(
@@ -49,9 +46,25 @@ extension MemoryOperations {
                         + "'\(Validation.shortened(mismatch.space.namespace))' have \(mismatch.dimension); "
                         + "use the model that made those, or select other spaces"))
         }
-        let renewed = zip(queries, found.value).filter(\.0.renews).flatMap(\.1.items)
-        try renewals.add(renewed.filter { $0.ttlNanoseconds != nil }.map(\.version))
+        if own != nil { try renew(found.value, of: queries) }
         return found
+    }
+
+    /// Runs the reads on this cluster's store.
+    func recordPages(
+        _ queries: [RecordQuery], _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[RecordPage<StoredRecord>]> {
+        if queries.contains(where: { $0.search != nil }) { return try await searchRecords(queries, caller) }
+        let isBrief = queries.count <= Self.briefReadsMax && queries.allSatisfy { $0.key != nil }
+        return try await query("records", caller, isBrief: isBrief) { (reader, now) throws(StoreError) in
+            try reader.records(queries, at: now.nanoseconds)
+        }
+    }
+
+    /// Restarts the time to live of the results of the reads that ask for it.
+    func renew(_ pages: [RecordPage<StoredRecord>], of queries: [RecordQuery]) throws(OperationError) {
+        let renewed = zip(queries, pages).filter(\.0.renews).flatMap(\.1.items)
+        try renewals.add(renewed.filter { $0.ttlNanoseconds != nil }.map(\.version))
     }
 
     /// Lists the spaces that have records and that the caller may read.
@@ -59,9 +72,14 @@ extension MemoryOperations {
         _ spaces: SpaceQuery, _ caller: Caller
     ) async throws(OperationError) -> Stamped<RecordPage<SpaceCount>> {
         try await requireLevel(FeatureLevel.records, for: "listing spaces", caller)
-        return try await query("spaces", caller) { (reader, now) throws(StoreError) in
-            try reader.recordSpaces(spaces, at: now.nanoseconds)
+        let own = try await alone(within: ShardReach(spaces), caller) { (caller) throws(OperationError) in
+            try await query("spaces", caller) { (reader, now) throws(StoreError) in
+                try reader.recordSpaces(spaces, at: now.nanoseconds)
+            }
         }
+        if let own { return own }
+        let parts = try await gather(SpacesCall(query: spaces.ofEachShard), within: ShardReach(spaces), caller)
+        return merge(parts, spaces.page(merging:))
     }
 
     /// Returns this node's number and size of records, or nil if it cannot be read.

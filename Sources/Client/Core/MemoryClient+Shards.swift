@@ -1,0 +1,37 @@
+import JSON
+
+/// The requests that a fleet serves one shard at a time, such as an export.
+extension MemoryClient {
+    /// Returns a client whose requests only this shard serves. Nil returns this client.
+    package nonisolated func confined(to shard: String?) -> MemoryClient {
+        guard let shard else { return self }
+        var options = options
+        options.shard = shard
+        return MemoryClient(endpoints: endpoints, options: options)
+    }
+
+    /// Runs `body` with a client of each shard that owns a readable namespace, or outside a fleet with this client.
+    /// - Parameter namespace: If set, only the shards that own it or a namespace below it.
+    /// - Throws: Also if a subtree moved in the meantime, because `body` may then have missed it or seen it twice.
+    package nonisolated func onEachShard<Value>(
+        within namespace: String? = nil, _ body: (MemoryClient) async throws -> Value
+    ) async throws -> [Value] {
+        guard let before = try await shards(within: namespace) else { return [try await body(self)] }
+        var values: [Value] = []
+        for shard in before { values.append(try await body(confined(to: shard["name"]?.stringValue))) }
+        guard try await shards(within: namespace) == before else {
+            throw ClientError.invalidRequest(
+                "a subtree moved to another shard while this command ran, so its result is incomplete; run it again")
+        }
+        return values
+    }
+
+    /// Returns nil outside a fleet, and if the node refuses. It then refuses a request for several shards itself.
+    private func shards(within namespace: String?) async throws(ClientError) -> [JSONValue]? {
+        var query = QueryString()
+        query.add("namespace", namespace)
+        let result = try await send(ClientRequest(method: "GET", target: "/api/v2/shards" + query.text))
+        guard ![400, 401, 403, 404].contains(result.response.status) else { return nil }
+        return try object(result)["shards"]?.arrayValue.flatMap { $0.isEmpty ? nil : $0 }
+    }
+}

@@ -1,0 +1,189 @@
+// Reads that span the shards of a fleet.
+//
+// Each shard reads its part from one linearizable snapshot, and only if its epoch in that snapshot is the one in the
+// asking node's map. The parts of one answer therefore divide the namespaces as that map does, even during a move.
+
+import Synchronization
+
+/// One shard's reply to a gathered read.
+struct ShardPart<Reply: Sendable>: Sendable {
+    var shard: String
+    var reply: Reply
+}
+
+/// Collects the shards that the reads of one request had to leave out.
+public final class MissingShards: Sendable {
+    private let shards = Mutex(Set<String>())
+
+    public init() {}
+
+    /// Ordered by name.
+    public var names: [String] { shards.withLock { $0.sorted() } }
+
+    fileprivate func add(_ names: [String]) { shards.withLock { $0.formUnion(names) } }
+}
+
+extension MemoryOperations {
+    private static let partsAtOnceMax = 16
+    /// Clients give an attempt 10 s, and must learn before then which shard is silent.
+    private static let partMillisecondsMax = 8_000
+
+    public var isInFleet: Bool { service.fleet() != nil }
+
+    /// Returns the shards that own what the caller may read within the reach, or nil outside a fleet.
+    func owners(within reach: ShardReach, _ caller: Caller) -> [String]? {
+        fleetMap().map { caller.owners(within: reach, in: $0) }
+    }
+
+    /// Runs `body` if this shard alone can serve the read: outside a fleet, as the only owner, or for its own part.
+    /// - Returns: Nil if the read must be gathered.
+    /// - Throws: `.elsewhere` if another shard is the only owner, so that the whole request is forwarded.
+    func alone<Value>(
+        within reach: @autoclosure () -> ShardReach, _ caller: Caller,
+        _ body: (Caller) async throws(OperationError) -> Value
+    ) async throws(OperationError) -> Value? {
+        guard let own = service.fleet()?.shardName, caller.expectedEpoch == nil, let map = fleetMap() else {
+            return try await body(caller)
+        }
+        try caller.authorize(.read)
+        let owners = caller.owners(within: reach(), in: map)
+        if let other = owners.first(where: { $0 != own }) {
+            if owners.count == 1, !caller.isForwarded, !caller.acceptsPartial { throw .elsewhere(other) }
+            return nil
+        }
+        do { return try await body(caller.expecting(epoch: map.epoch(of: own))) } catch {
+            guard case .moving = error.reason else { throw error }
+            return nil
+        }
+    }
+
+    /// Asks every shard that owns what the caller may read within the reach.
+    func gather<Call: ShardCall>(
+        _ call: Call, within reach: ShardReach, _ caller: Caller
+    ) async throws(OperationError) -> [ShardPart<Call.Reply>] {
+        try await gather(within: reach, caller) { _ in call }
+    }
+
+    /// - Parameter call: Returns the call for a shard, or nil to leave that shard out.
+    func gather<Call: ShardCall>(
+        within reach: ShardReach, _ caller: Caller, call: (String) -> Call?
+    ) async throws(OperationError) -> [ShardPart<Call.Reply>] {
+        try await gather(caller) { (map) -> [String: Call] in
+            caller.owners(within: reach, in: map).reduce(into: [:]) { $0[$1] = call($1) }
+        }
+    }
+
+    /// Makes the calls that `plan` returns for each shard, and starts again if a shard has another epoch than the map.
+    /// - Returns: The replies to the last plan, ordered by shard. Missing ones are noted in `caller.missingShards`.
+    /// - Throws: An error that names the missing shards, unless the caller accepts a partial answer.
+    func gather<Call: ShardCall>(
+        _ caller: Caller, plan: (FleetMap) throws(OperationError) -> [String: Call]
+    ) async throws(OperationError) -> [ShardPart<Call.Reply>] {
+        try caller.authorize(.read)
+        let wait = caller.milliseconds(atMost: min(options.readTimeoutMilliseconds, caller.waitMillisecondsMax))
+        let deadline = ContinuousClock.now + .milliseconds(wait)
+        var pause = Duration.milliseconds(5)
+        var asking = caller
+        asking.waitMillisecondsMax = min(caller.waitMillisecondsMax, Self.partMillisecondsMax)
+        while true {
+            guard let map = fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
+            var parts: [ShardPart<Call.Reply>] = []
+            var missing: [(shard: String, reason: String)] = []
+            var isMoving = false
+            for part in await ask(each: try plan(map), as: { [asking] in asking.expecting(epoch: map.epoch(of: $0)) }) {
+                switch part.reply {
+                case .success(let reply): parts.append(ShardPart(shard: part.shard, reply: reply))
+                case .failure(let error):
+                    guard let reason = error.unavailability else { throw error }
+                    if case .moving = error.reason { isMoving = true }
+                    missing.append((part.shard, reason))
+                }
+            }
+            // The key may have been revoked here while the other shards were reading.
+            try reauthenticate(caller)
+            if missing.isEmpty { return parts }
+            // A shard that was asked by an outdated map may no longer be needed.
+            let hasNewerMap = fleetMap()?.version != map.version
+            if isMoving || hasNewerMap, ContinuousClock.now + pause < deadline, !Task.isCancelled {
+                // A cancelled task only skips the pause.
+                if !hasNewerMap { try? await Task.sleep(for: pause) }
+                pause = min(pause * 2, .milliseconds(200))
+                continue
+            }
+            guard caller.acceptsPartial, let report = caller.missingShards else { throw .incomplete(missing) }
+            report.add(missing.map(\.shard))
+            return parts
+        }
+    }
+
+    /// Makes a call on each of several shards, a bounded number at once.
+    /// - Returns: The results, ordered by shard.
+    func ask<Call: ShardCall>(
+        each calls: [String: Call], as caller: @Sendable (String) -> Caller
+    ) async -> [ShardPart<Result<Call.Reply, OperationError>>] {
+        let requests = calls.sorted { $0.key < $1.key }.map { (shard: $0.key, call: $0.value, caller: caller($0.key)) }
+        return await withTaskGroup(of: ShardPart<Result<Call.Reply, OperationError>>.self) { group in
+            var parts: [ShardPart<Result<Call.Reply, OperationError>>] = []
+            for (started, request) in requests.enumerated() {
+                if started >= Self.partsAtOnceMax, let part = await group.next() { parts.append(part) }
+                group.addTask { await self.part(of: request.shard, request.call, as: request.caller) }
+            }
+            for await part in group { parts.append(part) }
+            return parts.sorted { $0.shard < $1.shard }
+        }
+    }
+
+    func part<Call: ShardCall>(
+        of shard: String, _ call: Call, as caller: Caller
+    ) async -> ShardPart<Result<Call.Reply, OperationError>> {
+        do { return ShardPart(shard: shard, reply: .success(try await ask(shard, call, as: caller))) } catch {
+            return ShardPart(shard: shard, reply: .failure(error))
+        }
+    }
+
+    /// Combines the values of the parts. The stamp has this shard's index, the greatest age, and every position.
+    func merge<Part, Value>(_ parts: [ShardPart<Stamped<Part>>], _ combine: ([Part]) -> Value) -> Stamped<Value> {
+        let (own, stamps) = (service.fleet()?.shardName, parts.compactMap(\.reply.stamp))
+        var stamp = StateStamp(appliedIndex: parts.first { $0.shard == own }?.reply.stamp?.appliedIndex ?? 0)
+        stamp.isStale = stamps.contains(where: \.isStale)
+        let (ages, positions) = (stamps.compactMap(\.ageMilliseconds), stamps.compactMap(\.position))
+        if ages.count == parts.count { stamp.ageMilliseconds = ages.max() }
+        if positions.count == parts.count, positions.count <= FleetWatch.shardsMax { stamp.shardPositions = positions }
+        return Stamped(value: combine(parts.map(\.reply.value)), stamp: stamp)
+    }
+}
+
+extension Caller {
+    func owners(within reach: ShardReach, in map: FleetMap) -> [String] {
+        confinedShard.map { [$0] } ?? reach.limited(to: readableNamespaces).owners(in: map)
+    }
+
+    fileprivate func expecting(epoch: UInt64) -> Caller {
+        var caller = self
+        caller.expectedEpoch = epoch
+        return caller
+    }
+}
+
+extension OperationError {
+    /// Why a shard cannot answer at present, or nil if the error lies in the request.
+    var unavailability: String? {
+        switch reason {
+        case .moving, .elsewhere: "a subtree is still being handed over"
+        case .service(.unavailable(let text)), .service(.overloaded(let text)), .service(.outcomeUnknown(let text)):
+            text
+        case .service(.tooStale): "the state may be older than the request allows"
+        case .service(.storage): "a store cannot be read"
+        default: nil
+        }
+    }
+
+    fileprivate static func incomplete(_ missing: [(shard: String, reason: String)]) -> OperationError {
+        // What follows a semicolon is a remedy, and this message has its own.
+        let causes = missing.prefix(3).map { $0.reason.prefix { $0 != ";" } }.joined(separator: "; ")
+        return .unavailable(
+            "the answer needs \(missing.count == 1 ? "the shard" : "the shards") "
+                + "\(missing.map(\.shard).joined(separator: ", ")) (\(causes)); "
+                + "try again, or set partial=true to accept an answer from the other shards")
+    }
+}
