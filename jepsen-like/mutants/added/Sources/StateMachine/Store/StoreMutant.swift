@@ -206,6 +206,19 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
             number: 144, name: "feedKeepsMovedMemory",
             fault: "the feed does not report a memory that has moved out of the key's reach"),
         StoreMutant(number: 145, name: "feedIgnoresGrants", fault: "a position stays valid when the grants change"),
+        StoreMutant(number: 150, name: "checksOwnerAtDoorOnly", fault: "apply does not check who owns a namespace"),
+        StoreMutant(number: 151, name: "activatesBeforeRelease", fault: "a sealed target serves the subtree at once"),
+        StoreMutant(number: 152, name: "releasesAfterAbort", fault: "a source releases a move that it has aborted"),
+        StoreMutant(number: 153, name: "dropsSealedCopy", fault: "a sealed target gives up before its source has"),
+        StoreMutant(number: 154, name: "takesPagesAfterSeal", fault: "a sealed target takes pages"),
+        StoreMutant(number: 155, name: "ignoresPageCount", fault: "a target takes pages in any order"),
+        StoreMutant(number: 156, name: "revivesAbortedMove", fault: "a late join begins an aborted move again"),
+        StoreMutant(number: 157, name: "leavesOutcomesBehind", fault: "kept outcomes do not move"),
+        StoreMutant(number: 158, name: "keepsFrozenRefusal", fault: "a refusal during a move is kept for retries"),
+        StoreMutant(number: 159, name: "restartsVersions", fault: "a target numbers versions by its own log"),
+        StoreMutant(number: 160, name: "ignoresEpochs", fault: "a gathered read does not compare epochs"),
+        StoreMutant(number: 161, name: "forwardsAllRights", fault: "a forwarded caller loses its grants"),
+        StoreMutant(number: 162, name: "hidesDepartures", fault: "the feed omits memories that have moved away"),
     ]
 }
 
@@ -283,4 +296,17 @@ extension StoreMutant {
     static var feedMissesGap: Bool { chosen == 142 }
     static var feedKeepsMovedMemory: Bool { chosen == 144 }
     static var feedIgnoresGrants: Bool { chosen == 145 }
+    static var checksOwnerAtDoorOnly: Bool { chosen == 150 }
+    public static var activatesBeforeRelease: Bool { chosen == 151 }
+    static var releasesAfterAbort: Bool { chosen == 152 }
+    public static var dropsSealedCopy: Bool { chosen == 153 }
+    static var takesPagesAfterSeal: Bool { chosen == 154 }
+    static var ignoresPageCount: Bool { chosen == 155 }
+    static var revivesAbortedMove: Bool { chosen == 156 }
+    static var leavesOutcomesBehind: Bool { chosen == 157 }
+    static var keepsFrozenRefusal: Bool { chosen == 158 }
+    static var restartsVersions: Bool { chosen == 159 }
+    public static var ignoresEpochs: Bool { chosen == 160 }
+    public static var forwardsAllRights: Bool { chosen == 161 }
+    static var hidesDepartures: Bool { chosen == 162 }
 }

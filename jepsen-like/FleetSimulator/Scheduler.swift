@@ -1,0 +1,59 @@
+import RaftCore
+import Synchronization
+
+/// Runs all tasks of a simulation on one thread and on virtual time, in an order that follows from a seed.
+final class Scheduler: TaskExecutor {
+    private struct State {
+        var random: SplitMix64
+        var milliseconds: Int64 = 0
+        var jobs: [UnownedJob] = []
+        /// The earliest is last.
+        var sleepers: [(until: Int64, continuation: CheckedContinuation<Void, Never>)] = []
+    }
+
+    private let state: Mutex<State>
+
+    init(seed: UInt64) { state = Mutex(State(random: SplitMix64(seed: seed))) }
+
+    var milliseconds: Int64 { state.withLock { $0.milliseconds } }
+    var nanoseconds: Int64 { 1_767_323_045_000_000_000 + milliseconds * 1_000_000 }
+
+    func next() -> UInt64 { state.withLock { $0.random.next() } }
+    func next(below bound: Int) -> Int { state.withLock { $0.random.next(below: bound) } }
+    func chance(percent: Int) -> Bool { next(below: 100) < percent }
+    func pick<Element>(_ elements: [Element]) -> Element { elements[next(below: elements.count)] }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        state.withLock { $0.jobs.append(job) }
+    }
+
+    func spawn(_ body: @escaping @Sendable () async -> Void) { Task(executorPreference: self, operation: body) }
+
+    /// Suspends the task for a random time of up to `milliseconds`.
+    func sleep(upTo milliseconds: Int) async {
+        await withCheckedContinuation { continuation in
+            state.withLock { state in
+                let until = state.milliseconds + Int64(state.random.next(below: milliseconds + 1))
+                let place = state.sleepers.firstIndex { $0.until <= until } ?? state.sleepers.count
+                state.sleepers.insert((until, continuation), at: place)
+            }
+        }
+    }
+
+    /// Runs tasks until all have ended.
+    func run() {
+        while true {
+            let job = state.withLock {
+                $0.jobs.isEmpty ? nil : $0.jobs.remove(at: $0.random.next(below: $0.jobs.count))
+            }
+            if let job {
+                job.runSynchronously(on: asUnownedTaskExecutor())
+                continue
+            }
+            guard let sleeper = state.withLock({ $0.sleepers.popLast() }) else { return }
+            state.withLock { $0.milliseconds = sleeper.until }
+            sleeper.continuation.resume()
+        }
+    }
+}
