@@ -11,7 +11,7 @@ struct KeyedNode {
     static let keys = "/cluster/v1/keys"
 
     let service: LocalService
-    let clock = TestClock()
+    let clock: TestClock
     var api: MemoryAPI
     var source = RequestSource(address: "127.0.0.1")
     var headers: [(String, String)] = []
@@ -19,13 +19,20 @@ struct KeyedNode {
     /// - Parameter behind: The older state that this node has applied, while the cluster is at `ahead`.
     init(_ auth: AuthOptions = AuthOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
         let (service, random, start) = (try ahead ?? LocalService(), SeededRandom(), ContinuousClock.now)
-        let clock = self.clock
+        let clock = TestClock()
+        self.clock = clock
         var options = OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, auth: auth)
         options.monotonicClock = { start + .nanoseconds(clock.nanoseconds - TestClock.start) }
         var backend: any MemoryService = service
         if let behind { backend = LaggingNode(ahead: service, before: behind) }
         self.service = service
         api = MemoryAPI(MemoryOperations(service: backend, options: options))
+    }
+
+    init(_ fixture: APIFixture) {
+        service = fixture.service
+        api = fixture.api
+        clock = fixture.clock
     }
 
     /// Returns a node whose first key is an admin key of the agent `root`.

@@ -16,6 +16,7 @@ import Testing
 final class LocalService: MemoryService {
     private struct State {
         var index: UInt64 = 0
+        var locatedMembers: [MembershipView.Member]?
         var submitFailure: ServiceError?
         var failingFromIndex: UInt64 = 0
         var barrierFailure: ServiceError?
@@ -28,14 +29,17 @@ final class LocalService: MemoryService {
     }
     let store: MemoryStore
     private let directory: String
+    private let identity: UInt64
     private let state = Mutex(State())
 
     /// - Parameters:
     ///   - featureLevel: The feature level of the simulated cluster.
     ///   - vectorModel: The model whose vectors recall uses, or nil for none.
     init(
-        featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil, options: StoreOptions = StoreOptions()
+        featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil, options: StoreOptions = StoreOptions(),
+        identity: UInt64 = 1
     ) throws {
+        self.identity = identity
         directory = NSTemporaryDirectory() + "mneme-api-" + UUID().uuidString
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         var options = options
@@ -55,9 +59,11 @@ final class LocalService: MemoryService {
     }
 
     func featureLevel() -> UInt16 { store.featureLevel() }
-    func clusterIdentity() -> UInt64 { 1 }
+    func clusterIdentity() -> UInt64 { identity }
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }
     func keyRing() -> KeyRing { store.keyRing() }
+    func fleet() -> FleetState? { store.fleet() }
+    func sites() -> Sites { store.sites() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
     deinit {
@@ -157,7 +163,7 @@ final class LocalService: MemoryService {
         return NodeStatus(
             nodeID: 1, clusterID: "test", role: "leader", term: 1, leaderID: 1, commitIndex: index, appliedIndex: index,
             lastIndex: index, firstIndex: 1, digest: "00ff", logBytes: 0, uptimeMilliseconds: 5,
-            membership: "voter", members: [member])
+            membership: "voter", members: state.withLock { $0.locatedMembers } ?? [member])
     }
 
     func metricsText() async -> String { "# TYPE mneme_raft_term gauge\nmneme_raft_term 1\n" }
@@ -170,6 +176,15 @@ final class LocalService: MemoryService {
     var submitted: [CommandEnvelope] { state.withLock { $0.submitted } }
     /// Runs `body` once, after the next read barrier and before the read that follows it.
     func interpose(_ body: @escaping @Sendable () async -> Void) { state.withLock { $0.afterBarrier = body } }
+    /// Gives the cluster one member for each of these regions.
+    func locateMembers(in regions: [String?]) {
+        let members = zip(UInt64(1)..., regions).map { id, region in
+            var member = MembershipView.Member(id: id, address: "", role: .learner, priority: 100, incarnation: 0)
+            member.site = NodeSite(node: id, region: region)
+            return member
+        }
+        state.withLock { $0.locatedMembers = members }
+    }
     func failSubmits(_ failure: ServiceError?, after count: UInt64 = 0) {
         state.withLock { state in
             state.submitFailure = failure
@@ -196,22 +211,22 @@ final class TestClock: Sendable {
 struct APIFixture {
     let service: LocalService
     let clock = TestClock()
+    let operations: MemoryOperations
     let api: MemoryAPI
 
     init(
         cluster: (any ClusterService)? = nil, featureLevel: UInt16 = FeatureLevel.max,
-        store: StoreOptions = StoreOptions(), removalStepBytes: Int = OperationOptions().removalStepBytes
+        store: StoreOptions = StoreOptions(), removalStepBytes: Int = OperationOptions().removalStepBytes,
+        identity: UInt64 = 1, embedding: EmbeddingService? = nil, configure: (inout OperationOptions) -> Void = { _ in }
     ) throws {
-        let service = try LocalService(featureLevel: featureLevel, options: store)
-        let clock = clock
-        let random = SeededRandom()
-        self.service = service
-        api = MemoryAPI(
-            MemoryOperations(
-                service: service, cluster: cluster,
-                options: OperationOptions(
-                    clockNanoseconds: { clock.nanoseconds }, random: { random.next() },
-                    removalStepBytes: removalStepBytes)))
+        service = try LocalService(
+            featureLevel: featureLevel, vectorModel: embedding?.model, options: store, identity: identity)
+        let (clock, random) = (clock, SeededRandom(seed: 41 &+ identity))
+        var options = OperationOptions(
+            clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, removalStepBytes: removalStepBytes)
+        configure(&options)
+        operations = MemoryOperations(service: service, cluster: cluster, embedding: embedding, options: options)
+        api = MemoryAPI(operations)
     }
 
     func send(
@@ -241,7 +256,10 @@ struct APIFixture {
 }
 
 final class SeededRandom: Sendable {
-    private let state = Mutex(UInt64(42))
+    private let state: Mutex<UInt64>
+
+    init(seed: UInt64 = 42) { state = Mutex(seed) }
+
     /// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (2014).
     func next() -> UInt64 {
         state.withLock { state in

@@ -7,7 +7,7 @@ import WebConsole
 /// The entry point of the HTTP interface. It routes a request, authenticates and authorizes the caller, runs the
 /// handler, and converts errors into responses.
 public struct MemoryAPI: Sendable {
-    private let operations: MemoryOperations
+    public let operations: MemoryOperations
     private let permissions: Access
     private let router: Router
     private let counters: RequestCounters
@@ -29,8 +29,9 @@ public struct MemoryAPI: Sendable {
         self.traces = traces
         let mcpHandler = MCPHandler(operations)
         let mcp = Route.mcp { await mcpHandler.respond(to: $0.request, $0.caller) }
-        router = Router(Route.all + [mcp])
-        counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label), listener: listener)
+        let routes = Route.all + [mcp, ShardCallRoute.route]
+        router = Router(routes)
+        counters = RequestCounters(labels: routes.map(\.label), listener: listener)
     }
 
     /// Authenticates the request, dispatches it to its route, and records a trace if one was requested.
@@ -43,6 +44,9 @@ public struct MemoryAPI: Sendable {
             ?? (request.path == MCPHandler.path ? TracedRequest(MCPHeaders.traceContext(in: request.body)) : nil)
         var response = await authenticateAndDispatch(request, tracedIndexes: trace?.tracedIndexes)
         if let trace { traces?.write(trace, router.match(method: request.method, path: request.path), response.status) }
+        if let shard = operations.shardName, response.headers[ShardEnvelope.shardHeader] == nil {
+            response.add(ShardEnvelope.shardHeader, shard)
+        }
         response.add("vary", "origin, access-control-request-method, access-control-request-headers")
         if request.method == "HEAD", response.stream == nil {
             response.add("content-length", String(response.body.count))
@@ -63,6 +67,7 @@ public struct MemoryAPI: Sendable {
     /// the node hold one.
     public func allowsLargeBody(_ head: APIRequest) -> Bool {
         guard case .route(let route, _, _) = router.match(method: head.method, path: head.path) else { return false }
+        if route.acceptsLargeBodies, operations.envelope(of: head) != nil { return true }
         let credentials = Credentials(head)
         return route.acceptsLargeBodies && operations.recognizes(credentials)
             && (browsers.refusal(of: head) == nil || !credentials.secrets.isEmpty)
@@ -74,6 +79,7 @@ public struct MemoryAPI: Sendable {
         // As in v0.6.3, every OPTIONS request is handled before routing.
         if request.method == "OPTIONS" { return APIResponse(status: 200) }
         let match = router.match(method: request.method, path: request.path)
+        if request.headers[ShardEnvelope.header] != nil { return await dispatchFromShard(request, match, entries) }
         var caller = unauthenticatedCaller(request)
         caller.tracedIndexes = entries
         let credentials = Credentials(request)
@@ -105,6 +111,23 @@ public struct MemoryAPI: Sendable {
         return response
     }
 
+    /// Serves a request for which another node has already checked the client's credentials and rate limits.
+    private func dispatchFromShard(
+        _ request: APIRequest, _ match: Router.Match, _ entries: TracedIndexes?
+    ) async -> APIResponse {
+        guard let envelope = operations.envelope(of: request) else { return unrouted(ShardEnvelope.wrongNode) }
+        if request.bodyExceedsLimit {
+            return unrouted(APIFailure.bodyTooLarge(bytesMax: request.bodyBytesMax).response)
+        }
+        var caller: Caller
+        do { caller = try await operations.caller(in: envelope, body: request.body, client: request.client) } catch {
+            return unrouted(APIResponse(error))
+        }
+        caller.permissions.formIntersection(permissions)
+        caller.tracedIndexes = entries
+        return await dispatch(request, match, caller)
+    }
+
     private func dispatch(_ request: APIRequest, _ match: Router.Match, _ authenticated: Caller) async -> APIResponse {
         switch match {
         case .unknownPath:
@@ -124,11 +147,16 @@ public struct MemoryAPI: Sendable {
             let start = ContinuousClock.now
             let response: APIResponse
             do {
-                response = try await route.handler(
-                    RouteCall(
-                        try Self.applyingBodyLimit(of: route, to: request), parameter: parameter,
-                        try authorize(authenticated, for: request, route), operations,
-                        counters))
+                let request = try Self.applyingBodyLimit(of: route, to: request)
+                let caller = try authorize(authenticated, for: request, route)
+                func handle(_ caller: Caller) async throws -> APIResponse {
+                    try await route.handler(RouteCall(request, parameter: parameter, caller, operations, counters))
+                }
+                // MCP routes each message of a batch by itself.
+                response =
+                    route.pattern == MCPHandler.path
+                    ? try await handle(caller)
+                    : try await operations.serve(request, caller, isRead: route.isRead, here: handle)
             } catch {
                 response = APIResponse(error)
             }
@@ -169,6 +197,13 @@ public struct MemoryAPI: Sendable {
     private func authorize(_ authenticated: Caller, for request: APIRequest, _ route: Route) throws -> Caller {
         var caller = authenticated
         try caller.authorize(route.access)
+        // The options of a call between shards are in its envelope.
+        if caller.isForwarded, route.pattern.hasPrefix(ShardCalls.pathPrefix) { return caller }
+        if operations.isInFleet, let shard = try request.headers.single("X-Mneme-Shard"), !shard.isEmpty {
+            // The body was discarded, so it cannot be forwarded.
+            if request.bodyExceedsLimit { throw APIFailure.bodyTooLarge(bytesMax: request.bodyBytesMax) }
+            caller.confinedShard = shard
+        }
         switch route.optionHeaders {
         case .consistency: caller.consistency = try ConsistencyHeader.read(request)
         case .idempotency: caller.idempotency = try IdempotencyHeader.read(request)

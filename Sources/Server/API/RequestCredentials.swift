@@ -34,10 +34,11 @@ extension Credentials {
 }
 
 extension APIRequest {
-    /// Whether a proxy or a browser sent the request. Such a request can have a local address but originate elsewhere.
+    /// Whether a proxy, a browser or another shard sent the request. It may then only seem to be local.
     var isRelayed: Bool {
-        ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via", "origin"].contains {
-            headers[$0] != nil
-        }
+        ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via", "origin", ShardEnvelope.header]
+            .contains {
+                headers[$0] != nil
+            }
     }
 }

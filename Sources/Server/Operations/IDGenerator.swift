@@ -2,9 +2,11 @@
 /// randomness.
 enum IDGenerator {
     /// Returns a lower-case, hyphenated version 4 UUID (RFC 9562, section 5.4).
-    static func uuid(_ random: (high: UInt64, low: UInt64)) -> String {
+    /// - Parameter shardNumber: The last four digits, which tell a fleet where to look for the id first.
+    static func uuid(_ random: (high: UInt64, low: UInt64), shardNumber: UInt16? = nil) -> String {
         let high: UInt64 = random.high & 0xffff_ffff_ffff_0fff | 0x4000
-        let low: UInt64 = random.low & 0x3fff_ffff_ffff_ffff | 0x8000_0000_0000_0000
+        var low: UInt64 = random.low & 0x3fff_ffff_ffff_ffff | 0x8000_0000_0000_0000
+        if let shardNumber { low = low & ~0xffff | UInt64(shardNumber) }
         return String(unsafeUninitializedCapacity: 36) { buffer in
             var position = 0
             for index in 0..<32 {
@@ -20,6 +22,9 @@ enum IDGenerator {
             return 36
         }
     }
+
+    /// Returns the number of the shard that made an id. It is arbitrary if the id was made outside a fleet.
+    static func shardNumber(in id: String) -> UInt16? { isFullID(id) ? UInt16(id.suffix(4), radix: 16) : nil }
 
     /// Returns an anonymous agent id: `anonymous:req-` followed by 8 hexadecimal digits.
     static func anonymous(_ random: UInt64) -> String {

@@ -1,7 +1,7 @@
 /// The error type of all operations. Its messages match those of v0.6.3, and each interface adds its own status codes.
-public struct OperationError: Error, Sendable, CustomStringConvertible {
+public struct OperationError: Error, Sendable, CustomStringConvertible, Codable {
     /// The kind of failure, which interfaces map to a status code.
-    public indirect enum Reason: Sendable {
+    public indirect enum Reason: Sendable, Codable {
         /// A value failed validation.
         case invalid(String)
         /// The values are well formed, but the request cannot be processed.
@@ -27,6 +27,12 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case failed(String)
         case service(ServiceError)
         case cluster(ClusterRefusal)
+        /// Another shard of the fleet must serve the request, and nothing was written. The interfaces forward it.
+        case elsewhere(shard: String)
+        /// The request touches a subtree that is being moved, and nothing was written. The interfaces wait, and repeat it.
+        case moving
+        /// The request is served by one shard at a time, and these are in its reach.
+        case severalShards([String])
 
         /// - Parameter action: The name of a store, delete or promote. v0.6.3 says "governance:" twice for these.
         static func denied(by reason: String, action: String = "") -> Reason {
@@ -48,7 +54,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     }
 
     /// The exact condition, for an interface that words it differently from `reason`.
-    public enum Cause: Equatable, Sendable {
+    public enum Cause: Equatable, Sendable, Codable {
         case memoryNotFound
         case embedderNotLoaded
         case refused(Refusal, detail: String)
@@ -58,6 +64,8 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     public var reason: Reason
     /// The store state in which the error arose, or nil if the store was not accessed.
     public var stamp: StateStamp?
+    /// For `.elsewhere`: how much longer than for an ordinary request the other shard may take.
+    var ownerSeconds: Int?
 
     /// The text for logs. Interfaces build their responses from `reason` instead.
     public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }
@@ -75,6 +83,12 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     }
 
     static func invalid(_ text: String) -> OperationError { OperationError(.invalid(text)) }
+    static func unavailable(_ text: String) -> OperationError { OperationError(.service(.unavailable(reason: text))) }
+    static func elsewhere(_ shard: String, taking seconds: Int = 0) -> OperationError {
+        var error = OperationError(.elsewhere(shard: shard))
+        error.ownerSeconds = seconds
+        return error
+    }
     static func notFound(at stamp: StateStamp? = nil) -> OperationError {
         OperationError(.notFound("not found"), cause: .memoryNotFound, at: stamp)
     }
@@ -123,7 +137,12 @@ extension MemoryOperations {
         case .voterUnknown: .denied("approve rejected: voter '\(detail)' is not a registered agent")
         case .ownRequest:
             .denied("approve rejected: '\(detail)' requested this action, so another agent must approve it")
+        case .elsewhere: .elsewhere(shard: detail)
+        case .frozen: .moving
+        case .fleetConflict: .conflict(detail)
         case .notAdmitted: .notAdmitted
+        case .registrationUnknown:
+            .service(.unavailable(reason: "the root shard was not asked whether the caller is registered; try again"))
         case .keyConflict: .conflict(OutcomeText.shown(detail))
         case .badSignature: .unprocessable("invalid signature: \(OutcomeText.shown(detail))")
         case .migrating:

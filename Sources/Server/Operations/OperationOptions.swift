@@ -34,6 +34,11 @@ public struct OperationOptions: Sendable {
     public var embeddingEnvironment: [String: String]? = [:]
     /// Returns why the node should get no requests now, or nil if it is ready.
     public var unreadiness: @Sendable () async -> Unreadiness? = { nil }
+    /// Carries requests to the other shards of a fleet. Nil if this node cannot reach any.
+    public var fleetTransport: (any FleetTransport)?
+    public var shardAddresses: any ShardAddresses = ConfiguredAddresses()
+    /// Chooses among the shards of a recall that reaches many. Nil if all are asked.
+    public var sharedIndex: SharedIndexClient?
     /// The approximate number of bytes written by one command of a large removal.
     public var removalStepBytes: Int
     /// The maximum number of watches and MCP listeners on this node.

@@ -1,7 +1,7 @@
 // The membership and leadership interface that the `/cluster/v1` routes use.
 
 /// Why a membership or leadership change failed, or has an unknown outcome. Each case carries an operator message.
-public enum ClusterRefusal: Error, Hashable, Sendable {
+public enum ClusterRefusal: Error, Hashable, Sendable, Codable {
     /// The request names a member that does not exist. HTTP 404.
     case notFound(String)
     /// The request conflicts with the current membership. HTTP 409.

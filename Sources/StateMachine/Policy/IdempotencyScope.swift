@@ -23,7 +23,7 @@ extension Idempotency {
 
     /// Returns the owner for a caller name. The CLI's per-process names map to the empty owner, because
     /// `--idempotency-key` is meant for retrying from another process.
-    private static func owner(_ name: String) -> String {
+    fileprivate static func owner(_ name: String) -> String {
         let stable = Authorship.withoutProcessID(of: name)
         return stable.hasSameBytes(as: name) || name.utf8.starts(with: "ai:".utf8) ? stable : ""
     }
@@ -65,6 +65,16 @@ extension ApplyContext {
 }
 
 extension StoreReader {
+    /// Returns the outcome that is kept under a caller's idempotency key, whatever its request was.
+    func keptOutcome(key: String, of caller: String?) throws(StoreError) -> Outcome? {
+        let owned = "\(key)\n\(Idempotency.owner(caller ?? ""))"
+        let sql = "SELECT outcome FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1"
+        guard let bytes = try database.row(sql, [.text(owned), .text(key)], { $0.blob(0) }) else { return nil }
+        do throws(CodecError) { return try OutcomeCodec.decode(bytes) } catch {
+            throw StoreError(doing: "read a stored outcome", message: "\(error)")
+        }
+    }
+
     /// The index of the entry that first carried this request; nil if it has no idempotency key, or that has expired.
     public func firstIndex(of envelope: CommandEnvelope) throws(StoreError) -> UInt64? {
         guard let bare = envelope.idempotency else { return nil }

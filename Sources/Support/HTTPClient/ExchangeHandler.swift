@@ -23,7 +23,7 @@ final class ExchangeHandler: ChannelInboundHandler {
     private var current: Exchange?
     private var waiting = CircularBuffer<Exchange>()
     private var context: ChannelHandlerContext?
-    private var failure: ExchangeError?
+    private(set) var failure: ExchangeError?
     private var isEncrypted = false
 
     init(limits: HTTPConnection.Limits, forwarding: (proxy: HTTPProxy, server: Endpoint)? = nil) {

@@ -49,6 +49,9 @@ public struct HTTPResponse: Sendable {
     /// The 4xx statuses that indicate a temporary condition.
     package static let transientClientErrors: Set<Int> = [408, 425, 429]
 
+    /// All headers, in the order in which they arrived.
+    package var fields: [(name: String, value: String)] { headers.map { ($0.name, $0.value) } }
+
     /// The values of all headers with this name.
     package func headers(named name: String) -> [String] { headers[name] }
 

@@ -12,17 +12,18 @@ package struct StreamedResponse: Sendable {
     }
 
     private let handler: NIOLoopBound<StreamHandler>
-    private let eventLoop: any EventLoop
+    private let channel: any Channel
+    private var eventLoop: any EventLoop { channel.eventLoop }
 
-    /// Sends a request. The connection must be idle and cannot be reused afterwards, so the caller must close it.
+    /// Sends a request. The connection must be idle. Afterwards the caller must close it, or call `finish`.
     package init(_ request: HTTPRequest, on connection: HTTPConnection) async throws {
         let channel = connection.channel
-        eventLoop = channel.eventLoop
+        self.channel = channel
         handler = try await channel.eventLoop.submit {
             guard channel.isActive else { throw ExchangeError.closed(afterSending: false) }
             let pipeline = channel.pipeline.syncOperations
             let owner = try pipeline.handler(type: ExchangeHandler.self)
-            let handler = StreamHandler(owner.codec)
+            let handler = StreamHandler(owner)
             try pipeline.addHandler(handler, position: .before(owner))
             try owner.codec.write(request, context: pipeline.context(handler: handler))
             return NIOLoopBound(handler, eventLoop: channel.eventLoop)
@@ -34,16 +35,24 @@ package struct StreamedResponse: Sendable {
     package func next(within wait: TimeAmount) async throws -> Chunk {
         try await eventLoop.flatSubmit { handler.value.next(within: wait, on: eventLoop) }.get()
     }
+
+    /// Makes the connection ready for another request. Call it only after the last chunk.
+    package func finish() {
+        eventLoop.execute {
+            handler.value.resumeReading()
+            channel.pipeline.syncOperations.removeHandler(handler.value, promise: nil)
+        }
+    }
 }
 
-private final class StreamHandler: ChannelDuplexHandler {
+private final class StreamHandler: ChannelDuplexHandler, RemovableChannelHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundIn = HTTPClientRequestPart
     typealias Chunk = StreamedResponse.Chunk
 
     private static let heldBytesMax = 1 << 20
 
-    private let codec: ClientCodec
+    private let owner: ExchangeHandler
     /// The data that has arrived but has not been consumed yet.
     private var held = Chunk()
     private var failure: ExchangeError?
@@ -51,7 +60,7 @@ private final class StreamHandler: ChannelDuplexHandler {
     /// Set while a socket read is deferred because the buffer is full.
     private var deferredRead: ChannelHandlerContext?
 
-    init(_ codec: ClientCodec) { self.codec = codec }
+    init(_ owner: ExchangeHandler) { self.owner = owner }
 
     private var heldBytes: Int { held.response?.body.readableBytes ?? 0 }
 
@@ -59,9 +68,11 @@ private final class StreamHandler: ChannelDuplexHandler {
         let promise = loop.makePromise(of: Chunk.self)
         waiter = (promise, loop.assumeIsolated().scheduleTask(in: wait) { self.deliver(evenIfEmpty: true) })
         deliver()
-        deferredRead.take()?.read()
+        resumeReading()
         return promise.futureResult
     }
+
+    func resumeReading() { deferredRead.take()?.read() }
 
     func read(context: ChannelHandlerContext) {
         if heldBytes < Self.heldBytesMax { context.read() } else { deferredRead = context }
@@ -71,7 +82,7 @@ private final class StreamHandler: ChannelDuplexHandler {
         guard failure == nil, !held.isLast else { return }
         switch unwrapInboundIn(data) {
         case .head(let head):
-            do { try codec.check(head) } catch {
+            do { try owner.codec.check(head) } catch {
                 failure = error
                 return
             }
@@ -89,7 +100,7 @@ private final class StreamHandler: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        failure = failure ?? .closed(afterSending: true)
+        failure = failure ?? owner.failure ?? .closed(afterSending: true)
         deferredRead = nil
         deliver()
         context.fireChannelInactive()

@@ -140,12 +140,16 @@ enum TransferRoutes {
         }
     }
 
+    private static func exportedRecords(in fields: BodyFields) throws -> [StoredRecord] {
+        guard let list = fields.present("records"), list != [] else { return [] }
+        return try RecordFields(["records": list], at: "").objects("records").map { try $0.exportedRecord() }
+    }
+
     /// Imports all records of the request or none. Returns their counts, or nil if the request has no records.
     private static func importRecords(
-        of fields: BodyFields, rule: ConflictRule, _ call: RouteCall
+        _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, _ call: RouteCall
     ) async throws -> JSONValue? {
-        guard let list = fields.present("records"), list != [] else { return nil }
-        let records = try RecordFields(["records": list], at: "").objects("records").map { try $0.exportedRecord() }
+        if records.isEmpty { return nil }
         let report = try await call.operations.importRecords(records, rule: rule, call.caller(fields))
         return [
             "created": .count(report.created), "replaced": .count(report.replaced),
@@ -164,7 +168,9 @@ enum TransferRoutes {
         var batch = batch
         try addExtendedLists(of: fields, to: &batch)
         try addSignatures(of: fields, to: &batch)
-        let records = try await importRecords(of: fields, rule: rule, call)
+        let listed = try exportedRecords(in: fields)
+        try await call.operations.requireOwner(of: batch, and: listed, call.caller(fields))
+        let records = try await importRecords(listed, of: fields, rule: rule, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
         var body = JSONObject([

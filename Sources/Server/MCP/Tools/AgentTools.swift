@@ -75,7 +75,7 @@ enum AgentTools {
         input.agentFilter = call.name("agent_filter")
         // In v0.6.3, the HTTP route registers an unknown caller, but the tool rejects it.
         let agent = call.caller.name ?? "anonymous"
-        guard try await call.operations.agents(id: agent, call.caller).value.total > 0 else {
+        guard try await call.operations.isRegistered(agent, call.caller) else {
             throw CallFailure("agent \"\(agent)\" is not registered; call memory_agent_register first")
         }
         let made = try await call.operations.subscribe(input, call.caller).value

@@ -5,6 +5,8 @@ import Operations
 public struct CallFailure: Error, Sendable, CustomStringConvertible {
     public var description: String
     var outcome = MCPHeaders.Outcome.answered
+    /// The error, if it only says that the call must run again or on another shard.
+    var routing: OperationError?
 
     /// `mneme mcp` recognizes this failure by its text, which is all that a tool result carries.
     public static let memoryNotFound = CallFailure("memory not found")
@@ -37,6 +39,10 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
                 stores have it, and it will be pushed to the others as soon as they respond
                 """
             )
+        case .severalShards(let shards): self.init(OperationError.text(severalShards: shards))
+        case .elsewhere, .moving:
+            self.init(OperationError.movingText, outcome: .unavailable)
+            routing = error as? OperationError
         case .service(let error): self.init(service: error)
         }
     }

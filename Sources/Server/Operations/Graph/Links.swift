@@ -10,6 +10,7 @@ extension MemoryOperations {
         _ key: LinkKey, signature: MemorySignature? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Void> {
         try check(Validation.link(key))
+        try await requireHolder(of: IDSearch(.live, [key.sourceID, key.targetID]), caller)
         let now = now()
         let link = LinkCommand(key: key, at: now.text)
         if signature != nil { try await requireSignatures(caller) }
@@ -25,6 +26,7 @@ extension MemoryOperations {
         _ key: LinkKey, takesEveryRelation: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         try check(Validation.link(key))
+        try await requireHolder(of: IDSearch(.live, [key.sourceID]), caller)
         var commandOptions = CommandOptions()
         commandOptions.relation = takesEveryRelation ? nil : key.relation
         let command = UnlinkCommand(sourceID: key.sourceID, targetID: key.targetID)
@@ -37,6 +39,7 @@ extension MemoryOperations {
         _ key: LinkKey, until: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(end: String, previous: String?)?> {
         try check(Validation.link(key) ?? until.flatMap { Validation.timestamp($0, "valid_until") })
+        try await requireHolder(of: IDSearch(.live, [key.sourceID]), caller)
         let now = now()
         let end = until ?? now.text
         let committed = try await submit(.invalidate(InvalidateCommand(key: key, validUntil: end)), caller, at: now)
@@ -50,6 +53,7 @@ extension MemoryOperations {
     /// Lists the links of the memory with this ID.
     public func links(of id: String, _ caller: Caller) async throws(OperationError) -> Stamped<[Link]> {
         try check(Validation.id(id))
+        try await requireHolder(of: IDSearch(.live, [id]), caller)
         return try await query("links", caller) { (reader, _) throws(StoreError) in try reader.links(of: id) }
     }
 
@@ -59,6 +63,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<[GraphStep]> {
         try check(Validation.id(sourceID), of: "source_id")
         let limit = min(max(1, limit ?? Self.graphLimitDefault), PageLimits.rowsMax)
+        try await requireHolder(of: IDSearch(.live, [sourceID]), caller)
         return try await query("timeline", caller) { (reader, _) throws(StoreError) in
             try reader.timeline(of: sourceID, since: since, until: until, limit: limit)
         }
@@ -76,6 +81,7 @@ extension MemoryOperations {
             throw OperationError(
                 .unprocessable("max_depth must be between 1 and \(StoreReader.graphDepthMax) (got \(walk.depthMax))"))
         }
+        try await requireHolder(of: IDSearch(.live, [walk.sourceID]), caller)
         return try await query("kg_query", caller) { [walk] (reader, _) throws(StoreError) in
             walk.allowedAgents?.isEmpty == true ? [] : try reader.walk(walk)
         }
@@ -89,6 +95,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(id: String, isNew: Bool, aliases: [String])> {
         try check(Validation.title(name), of: "canonical_name")
         try check(Validation.namespace(namespace), of: "namespace")
+        try requireWriter(of: [namespace], caller)
         let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
         try check(Validation.aliases(aliases))
         var metadata = caller.sanitized(.object(metadata)).objectValue ?? metadata
@@ -114,6 +121,7 @@ extension MemoryOperations {
         guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
         let namespace = namespace?.nonBlank
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
+        try requireOwner(ofOptional: namespace, caller)
         return try await query("entity", caller, isBrief: caller.readableNamespaces == nil) {
             (reader, _) throws(StoreError) in
             try reader.entities(alias: alias, namespace: namespace, limit: Self.entitiesPerAliasMax)

@@ -54,6 +54,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Memory> {
         try check(Validation.id(id) ?? Validation.content(correction.content))
         try caller.authorize(.write)
+        try await requireHolder(of: .memory(id), caller)
         try await requireLevel(FeatureLevel.history, for: "correct", caller)
         let old = try Self.single(try await lookup(id, caller), id)
         let (input, now) = (correction.creation(correcting: old), try await synchronizedNow())

@@ -32,6 +32,8 @@ extension MemoryOperations {
         id: String, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         try check(Validation.id(id))
+        try caller.authorize(.admin)
+        try await requireHolder(of: .anyVersion(id, kind: .erasable), taking: waitMilliseconds / 1_000, caller)
         try await authorizeErasure(caller)
         guard service.featureLevel() >= FeatureLevel.history else {
             let reason = "erasing needs feature level \(FeatureLevel.history), which not all members have yet"
@@ -46,6 +48,12 @@ extension MemoryOperations {
     public func erase(
         _ selection: RecordSelection, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
+        try caller.authorize(.admin)
+        if selection.isPrefix {
+            try requireOnlyShard(within: selection.space.namespace.nonEmpty, toWrite: true, caller)
+        } else {
+            try requireWriter(of: [selection.space.namespace], taking: Self.manyStepsSeconds, caller)
+        }
         try await authorizeErasure(caller)
         try await requireLevel(FeatureLevel.records, for: "erasing records", caller)
         var (command, sender) = (EraseRecordsCommand(selection), caller)
@@ -75,12 +83,14 @@ extension MemoryOperations {
     /// Returns the progress of the erasure with this number.
     public func erasure(_ index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {
         try await authorizeErasure(caller)
+        try requireOnlyShard(caller)
         return try await progress(of: index, caller)
     }
 
     /// Returns the progress of the most recent erasures, newest first.
     public func erasures(_ caller: Caller) async throws(OperationError) -> Stamped<[ErasureProgress]> {
         try await authorizeErasure(caller)
+        try requireOnlyShard(caller)
         return try await progress(through: .max, limit: Self.erasuresListedMax, caller)
     }
 

@@ -13,6 +13,7 @@ extension MemoryOperations {
         try check(Validation.id(id))
         let limit = limit ?? Self.versionsDefault
         guard (1...Self.versionsMax).contains(limit) else { throw .invalid("limit must be 1 to \(Self.versionsMax)") }
+        try await requireHolder(of: .anyVersion(id), caller)
         try await requireLevel(FeatureLevel.history, for: "history", caller)
         let found = try await query("history", caller) { (reader, _) throws(StoreError) -> ([String], MemoryHistory?) in
             let ids = try reader.knownIDs(withPrefix: id)
@@ -35,6 +36,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Governed<Memory>> {
         try check(Validation.id(id))
         try caller.authorize(.write)
+        try await requireHolder(of: .anyVersion(id), caller)
         try await requireLevel(FeatureLevel.history, for: "revert", caller)
         var fullID = id
         if !IDGenerator.isFullID(id) {
@@ -61,6 +63,7 @@ extension MemoryOperations {
     /// Returns a page of the writes that would undo an agent's changes. Nothing is changed.
     public func undoPlan(_ request: UndoQuery, _ caller: Caller) async throws(OperationError) -> Stamped<UndoPlan> {
         try check(Validation.agentID(request.agentID), of: "agent_id")
+        try requireOnlyShard(within: request.namespace, caller)
         try await requireLevel(FeatureLevel.history, for: "undo", caller)
         return try await query("undo plan", caller) { (reader, _) throws(StoreError) in try reader.undoPlan(request) }
     }
@@ -88,6 +91,7 @@ extension MemoryOperations {
     /// Removes an approval request that has been decided.
     public func removeRequest(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         try check(Validation.id(id))
+        try await requireHolder(of: IDSearch(.pending, [id]), caller)
         return try await submitCounting(
             .removeRequest(RemoveRequestCommand(pendingID: id)), caller, needs: .approve, at: now())
     }

@@ -24,6 +24,7 @@ extension MemoryOperations {
         // A pattern without words becomes `FullTextQuery.fallback`, which would match, and therefore delete, the rows
         // that contain the word "empty".
         if let pattern, !SearchText.hasWords(pattern) { throw .invalid("pattern must contain at least one word") }
+        try requireOwner(ofOptional: namespace, toWrite: true, caller)
         let now = now()
         let command = ForgetCommand(
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
@@ -39,6 +40,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<String> {
         let namespace = namespace ?? CreateInput().namespace
         try check(Validation.consolidation(ids, title: title, summary: summary, namespace: namespace))
+        try await requireHolder(of: IDSearch(.live, ids), writing: namespace, caller)
         let (agentID, now) = (try agentID(of: caller), now())
         let command = ConsolidateCommand(
             ids: ids, id: freshID(), title: title, summary: summary, namespace: namespace, tier: tier ?? .long,
@@ -86,6 +88,11 @@ extension MemoryOperations {
             throw .invalid(
                 "q is limited to \(Self.archiveWordsMax) words and \(Self.archiveSearchBytesMax) bytes: shorten it")
         }
+        if query.reachesSubtree {
+            try requireOnlyShard(within: query.namespace, caller)
+        } else {
+            try requireOwner(ofOptional: query.namespace, caller)
+        }
         return try await pagedQuery("archive", caller, limit: query.limit) { [query] (reader, _) throws(StoreError) in
             try reader.page(reader.select(query), limit: query.limit)
         }
@@ -93,7 +100,8 @@ extension MemoryOperations {
 
     /// Returns the number of archived memories in each namespace.
     public func archiveCounts(_ caller: Caller) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
-        try await query("archive stats", caller) { (reader, _) throws(StoreError) in try reader.archiveCounts() }
+        try requireOnlyShard(caller)
+        return try await query("archive stats", caller) { (reader, _) throws(StoreError) in try reader.archiveCounts() }
     }
 
     /// Moves memories to the archive. If any id is malformed, nothing is moved.
@@ -103,6 +111,7 @@ extension MemoryOperations {
         if ids.count > Self.archiveIDsMax { throw .invalid("archive limited to \(Self.archiveIDsMax) ids per request") }
         for id in ids { try check(Validation.id(id), of: "id \(Validation.shortened(id))") }
         try check(Validation.archiveReason(reason))
+        try await requireHolder(of: IDSearch(.live, ids), taking: Self.manyStepsSeconds, caller)
         let now = now()
         var commandOptions = CommandOptions()
         commandOptions.isDryRun = isDryRun
@@ -120,6 +129,7 @@ extension MemoryOperations {
         commandOptions.namespace = namespace
         commandOptions.isDryRun = isDryRun
         if let days, days < 0 { throw .invalid("older_than_days must be >= 0 (got \(days))") }
+        try requireOwner(ofOptional: namespace, toWrite: true, caller)
         let now = days == nil ? now() : try await collectionTime()
         let before = days.map { days in
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
@@ -132,6 +142,7 @@ extension MemoryOperations {
     /// Moves a memory out of the archive, or throws if it is not archived.
     public func restore(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {
         try check(Validation.id(id))
+        try await requireHolder(of: IDSearch(.archived, [id]), caller)
         let now = now()
         let committed = try await submit(.restore(RestoreCommand(id: id, at: now.text)), caller, at: now)
         if committed.outcome == .notFound {

@@ -79,6 +79,9 @@ extension OperationError {
         switch reason {
         case .service(.unavailable(let cause)), .service(.overloaded(let cause)), .service(.outcomeUnknown(let cause)):
             return OperationError(.service(.outcomeUnknown(reason: "\(done); retry to remove the rest (\(cause))")))
+        case .moving, .elsewhere:
+            return OperationError(
+                .service(.outcomeUnknown(reason: "\(done), because the rest is being moved; retry to remove the rest")))
         case .denied(let cause): return OperationError(.denied("\(cause); \(done)"), at: stamp)
         case .conflict(let text): return OperationError(.conflict("\(text); \(done)"), cause: cause, at: stamp)
         case .notAdmitted: return OperationError(.denied("\(Self.unauthenticatedMessage); \(done)"), at: stamp)

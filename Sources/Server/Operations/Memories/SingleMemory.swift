@@ -8,6 +8,7 @@ extension MemoryOperations {
         id: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memory: Memory, links: [Link])> {
         try check(Validation.id(id))
+        try await requireHolder(of: .memory(id), caller)
         @Sendable func look(_ reader: StoreReader, isFirst: Bool) throws(StoreError) -> (MemoryLookup, links: [Link]?) {
             let found = try reader.lookup(id)
             guard case .found(let memory) = found else { return (found, []) }
@@ -33,6 +34,7 @@ extension MemoryOperations {
         id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Memory>> {
         try check(Validation.id(id) ?? input.validationError)
+        try await requireHolder(of: .memory(id), writing: input.namespace, caller)
         let (target, now) = (try await target(id, caller), try await synchronizedNow())
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
         if input.signature != nil { try await requireSignatures(caller) }
@@ -57,6 +59,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Governed<Void>> {
         try check(Validation.id(id))
         try caller.authorize(.write)
+        try await requireHolder(of: .memory(id), caller)
         let agentID: String
         do { agentID = try self.agentID(of: caller) } catch {
             // v0.6.3 looks up the memory before it validates the agent id, so "not found" takes precedence.
@@ -79,6 +82,7 @@ extension MemoryOperations {
         id: String, toNamespace: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<String>> {
         try check(Validation.id(id) ?? toNamespace.flatMap(Validation.namespace))
+        try await requireHolder(of: .memory(id), writing: toNamespace, caller)
         let (target, now) = (try await target(id, caller), now())
         let promotion = PromoteCommand(
             id: target.id, at: now.text, toNamespace: toNamespace, cloneID: toNamespace == nil ? "" : freshID())
@@ -132,10 +136,12 @@ extension MemoryOperations {
     func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
         try await barrier(.linearizable, caller)
         let viewer = caller.detached.viewing(from: caller.asAgent)
-        return try await read("lookup", viewer, isBrief: caller.readableNamespaces == nil) {
+        let found = try await read("lookup", viewer, isBrief: caller.readableNamespaces == nil) {
             (reader) throws(StoreError) in
             try reader.lookup(id)
-        }.value
+        }
+        try requireSameEpoch(caller)
+        return found.value
     }
 
     static func single(

@@ -26,6 +26,7 @@ extension MemoryOperations {
     public func store(
         _ input: CreateInput, readsAuthor: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
+        try requireWriter(of: [input.namespace], caller)
         let now = try await synchronizedNow()
         try check(input.validationError(at: now))
         let agentID = try agentID(of: caller)
@@ -108,6 +109,7 @@ extension MemoryOperations {
         _ inputs: [CreateInput], _ caller: Caller
     ) async throws(OperationError) -> Stamped<(created: Int, errors: [String])> {
         if inputs.count > Self.bulkItemsMax { throw .invalid("bulk operations limited to \(Self.bulkItemsMax) items") }
+        try requireWriter(of: inputs.map(\.namespace).filter { Validation.namespace($0) == nil }, caller)
         let now = try await synchronizedNow()
         var created = 0
         var errors = [String]()

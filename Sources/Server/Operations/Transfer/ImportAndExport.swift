@@ -152,7 +152,8 @@ extension MemoryOperations {
     /// Exports one snapshot of the store, of any size. Subscriptions contain signing keys, so they are exported only to
     /// administrators.
     public func export(_ caller: Caller, withRecords: Bool = true) async throws(OperationError) -> Stamped<Export> {
-        try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
+        try requireOnlyShard(caller)
+        return try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
             let selection = try reader.selectLive(now: now.text)
             let cursors = reader.exportLists(
                 now: now.text, withSubscriptions: caller.permissions.contains(.admin) && self.isTrusted(caller),
@@ -176,6 +177,24 @@ extension MemoryOperations {
             export.lists = cursors.mapValues { .pinned(PinnedRows(cursor: $0, state: state)) }
             return export
         }
+    }
+
+    /// Throws unless this shard takes the batch and the records. It must precede their import, which has two commands.
+    public func requireOwner(
+        of batch: ImportBatch, and records: [StoredRecord], _ caller: Caller
+    ) async throws(OperationError) {
+        guard isInFleet else { return }
+        let (rows, rest) = (batch.rows, batch.rest)
+        var namespaces = rows.memories.map(\.memory.namespace) + rows.archived.map(\.memory.namespace)
+        namespaces += rows.standards.map(\.namespace) + rest.requests.map(\.pending.namespace)
+        namespaces += rest.subscriptions.compactMap(\.namespaceFilter) + records.map(\.space.namespace)
+        try requireWriter(of: namespaces, taking: Self.manyStepsSeconds, caller)
+        guard namespaces.isEmpty else { return }
+        if !batch.signers.isEmpty { return try requireRoot(caller) }
+        // Rows without a namespace belong to memories that an earlier request imported.
+        var ids = (rows.links + rest.archivedLinks + rest.linkHistory).map(\.key.sourceID)
+        ids += rows.aliases.map(\.entityID) + batch.signedLinks.map(\.link.key.sourceID)
+        try await requireHolder(of: IDSearch(.known, Set(ids).sorted()), taking: Self.manyStepsSeconds, caller)
     }
 
     /// Imports the batch in a single command.

@@ -57,7 +57,8 @@ async function exchange(method, path, { signal, secret = key.get(), ...options }
   let json;
   try { json = JSON.parse(text); } catch { /* Some refusals are plain text, and so are those of proxies. */ }
   const version = response.headers.get('ETag')?.replace(/^W\//, '');
-  if (response.ok && json) return { body: json, text, version, isPending: response.status === 202 };
+  const shard = response.headers.get('X-Mneme-Shard');
+  if (response.ok && json) return { body: json, text, version, shard, isPending: response.status === 202 };
   if (response.status === 401 && secret === key.get()) events.dispatchEvent(new Event('refused'));
   const reason = json?.error ?? (text.slice(0, 300) || 'no reason was given');
   throw new APIError(`The node answers ${response.status}: ${reason}`, response.status, json, version);

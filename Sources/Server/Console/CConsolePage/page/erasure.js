@@ -21,9 +21,10 @@ const status = ({ complete, nodes }) => [
 
 /**
  * @param {Erasure} erasure
+ * @param {string | null} shard The shard of a fleet that numbered the erasure.
  * @param {() => void} onclose
  */
-function showProgress(erasure, onclose) {
+function showProgress(erasure, shard, onclose) {
   const state = h('div.stack', { role: 'status' }, status(erasure));
   const actions = h('div.actions', {}, button('Close', () => element.close()));
   const element = dialog(`Erasure ${erasure.erasure}`, [state, actions]);
@@ -31,7 +32,8 @@ function showProgress(erasure, onclose) {
   element.addEventListener('close', () => polling.abort());
   element.addEventListener('close', onclose);
   if (erasure.complete) return;
-  repeat(pollMilliseconds, polling.signal, () => get(`/api/v2/erasures/${erasure.erasure}`, {}, polling.signal).then(
+  const path = `/api/v2/erasures/${erasure.erasure}`, headers = shard ? { 'X-Mneme-Shard': shard } : {};
+  repeat(pollMilliseconds, polling.signal, () => get(path, {}, polling.signal, headers).then(
     (/** @type {Erasure} */ latest) => {
       update(state, status(latest));
       if (latest.complete) polling.abort();
@@ -49,9 +51,9 @@ export function eraseButton(id, title, changed) {
   const grants = /** @type {{may: string[], in: string}[] | null} */ (caller.grants);
   if (grants && !grants.some((grant) => grant.may.includes('admin') && grant.in === '**')) return null;
   const submit = async () => {
-    const { body } = await write('POST', `${memoryPath(id, 'v2')}/erase`);
+    const { body, shard } = await write('POST', `${memoryPath(id, 'v2')}/erase`);
     changed(undefined);
-    showProgress(body, () => changed(undefined));
+    showProgress(body, shard, () => changed(undefined));
   };
   const content = () => [
     h('p', {}, h('b', { dir: 'auto' }, title), ' and its whole history will be removed from the files of every node. ',

@@ -1,0 +1,168 @@
+// Finding the shard that holds an id. Ids name no namespace, so the shards are asked.
+
+/// Asks a shard what it has under some ids.
+struct LocateCall: ShardCall {
+    static let name = "locate"
+
+    var search: IDSearch
+    var timeoutMilliseconds: Int?
+
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> IDMatches {
+        try await operations.barrier(caller.consistency, caller)
+        return try await operations.read("locate", caller, isSmall: true) { (reader) throws(StoreError) in
+            try reader.matches(of: search, idempotencyKey: caller.idempotency?.key, caller: caller.effectiveAgentID)
+        }.value
+    }
+}
+
+/// The answers of the shards that were asked for some ids.
+private struct Survey {
+    /// The length of the ids that tools show. Two of them are so rarely equal that a missing shard need not be awaited.
+    private static let distinctPrefixLength = 8
+
+    let search: IDSearch
+    let map: FleetMap
+    var answers: [String: IDMatches] = [:]
+    var failures: [String: OperationError] = [:]
+
+    /// Whether no further answer is needed. Ids that people chose can be on two shards, so all are asked for those.
+    var isSettled: Bool { !search.allowsPrefix && holderOfAll != nil }
+
+    private var holderOfAll: String? { shards { Set(search.ids).isSubset(of: $0.present) }.first }
+
+    private func shards(where isIncluded: (IDMatches) -> Bool) -> [String] {
+        answers.filter { isIncluded($0.value) }.keys.sorted()
+    }
+
+    /// Returns the shards that the request involves. None means that every shard in reach has denied the ids.
+    func holders() throws(OperationError) -> [String] {
+        if let holderOfAll, shards(where: { !Set(search.ids).isDisjoint(with: $0.present) }).count == 1 {
+            return [holderOfAll]
+        }
+        // Answers from both sides of a move could miss a row, or see it twice.
+        if answers.contains(where: { $0.value.epoch != map.epoch(of: $0.key) }) { throw OperationError(.moving) }
+        if let repeated = shards(where: \.hasOutcome).first { return [repeated] }
+        var wanted = Set(search.ids)
+        let known = Set(answers.values.flatMap { $0.present + $0.former })
+        if search.allowsPrefix, let prefix = wanted.first, !known.contains(prefix) {
+            guard known.count <= 1 else { throw MemoryOperations.ambiguous(prefix, known.sorted(), at: nil) }
+            if prefix.count < Self.distinctPrefixLength { try requireAllAnswers() }
+            if !known.isEmpty { wanted = known }
+        }
+        let holders = shards { !wanted.isDisjoint(with: $0.present) }
+        if holders.count > 1, wanted.count == 1 {
+            throw OperationError(
+                .conflict(
+                    "the shards \(holders.joined(separator: " and ")) each have this id; "
+                        + "choose one with the header X-Mneme-Shard"))
+        }
+        if wanted.isSubset(of: answers.values.flatMap(\.present)) { return holders }
+        try requireAllAnswers()
+        return holders.isEmpty ? Array(shards { !wanted.isDisjoint(with: $0.former) }.prefix(1)) : holders
+    }
+
+    private func requireAllAnswers() throws(OperationError) {
+        if let failure = failures.min(by: { $0.key < $1.key }) { throw failure.value }
+    }
+}
+
+extension MemoryOperations {
+    private static let concurrentLookupsMax = 16
+    /// How long the shard that made an id is asked alone, and how long a search then waits for each shard.
+    private static let hintMilliseconds = 500
+    private static let lookupMilliseconds = 3_000
+
+    /// Throws unless this shard should serve a request for these ids. It does if it holds them, or if no shard does.
+    /// - Parameters:
+    ///   - namespace: A namespace that the request writes, and that must be on the same shard.
+    ///   - seconds: How much longer than for an ordinary request the holder may take.
+    func requireHolder(
+        of search: @autoclosure () -> IDSearch, writing namespace: String? = nil, taking seconds: Int = 0,
+        _ caller: Caller
+    ) async throws(OperationError) {
+        // The operation itself refuses a caller that may read nothing.
+        guard let fleet = service.fleet(), caller.permissions.contains(.read) else { return }
+        let map = newestMap(of: fleet)
+        var shards = Set(try await holders(of: search(), fleet, map, caller))
+        if let namespace { shards.insert(map.owner(of: namespace)) }
+        guard shards.count <= 1 else {
+            try await barrier(caller.consistency, caller)
+            guard fleetMap()?.version == map.version else { throw OperationError(.moving) }
+            throw .acrossShards(shards)
+        }
+        if let shard = shards.first, shard != fleet.shardName { throw .elsewhere(shard, taking: seconds) }
+        if let namespace { try requireWriter(of: [namespace], caller) }
+    }
+
+    private func holders(
+        of search: IDSearch, _ fleet: FleetState, _ map: FleetMap, _ caller: Caller
+    ) async throws(OperationError) -> [String] {
+        if search.ids.isEmpty { return [] }
+        if caller.confinedShard != nil { return [fleet.shardName] }
+        // No barrier is needed to find rows: if they have just left, the epoch has changed and the request runs again.
+        var local = search
+        local.allowsPrefix = search.allowsPrefix && caller.isForwarded
+        let isBrief = !local.allowsPrefix && search.ids.count <= 2
+        let found = try await read("locate", caller, isBrief: isBrief) { [local] (reader) throws(StoreError) in
+            try reader.matches(of: local, idempotencyKey: nil, caller: nil)
+        }.value
+        // The node that forwarded a prefix has compared it with the ids of the other shards.
+        if Set(found.present).count >= Set(search.ids).count { return [fleet.shardName] }
+
+        // A subscription without a namespace can be on a shard that owns nothing.
+        let reach =
+            search.kind == .subscription ? fleet.shards.map(\.name) : owners(within: .subtree(nil), caller) ?? []
+        var survey = Survey(search: search, map: map)
+        if let maker = IDGenerator.shardNumber(in: search.ids[0]),
+            let hinted = fleet.shards.first(where: { $0.number == maker })?.name, reach.contains(hinted)
+        {
+            await ask([hinted], for: &survey, within: Self.hintMilliseconds, caller)
+        }
+        if !survey.isSettled {
+            await ask(reach.filter { survey.answers[$0] == nil }, for: &survey, within: Self.lookupMilliseconds, caller)
+        }
+        // The shards in reach follow from the map, so an answer that brought a newer one may have changed them.
+        if !survey.isSettled, fleetMap()?.version != map.version { throw OperationError(.moving) }
+        return try survey.holders()
+    }
+
+    /// Adds the answers of shards to the survey, until it is settled.
+    private func ask(_ shards: [String], for survey: inout Survey, within milliseconds: Int, _ caller: Caller) async {
+        let call = LocateCall(search: survey.search, timeoutMilliseconds: milliseconds)
+        var limited = caller
+        limited.waitMillisecondsMax = min(caller.waitMillisecondsMax, milliseconds)
+        let asker = limited
+        await withTaskGroup(of: (String, Result<IDMatches, OperationError>).self) { group in
+            var (waiting, running) = (shards[...], 0)
+            while !survey.isSettled {
+                while running < Self.concurrentLookupsMax, let shard = waiting.popFirst() {
+                    running += 1
+                    group.addTask {
+                        do throws(OperationError) {
+                            return (shard, .success(try await self.ask(shard, call, as: asker)))
+                        } catch {
+                            return (shard, .failure(error))
+                        }
+                    }
+                }
+                guard let (shard, result) = await group.next() else { break }
+                running -= 1
+                switch result {
+                case .success(let matches): (survey.answers[shard], survey.failures[shard]) = (matches, nil)
+                case .failure(let error): survey.failures[shard] = error
+                }
+            }
+            group.cancelAll()
+        }
+    }
+}
+
+extension IDSearch {
+    /// A live memory, by its id or a prefix.
+    static func memory(_ id: String) -> IDSearch { IDSearch(.live, [id], allowsPrefix: !IDGenerator.isFullID(id)) }
+
+    /// A live, archived or deleted memory, by its id or a prefix.
+    static func anyVersion(_ id: String, kind: Kind = .known) -> IDSearch {
+        IDSearch(kind, [id], allowsPrefix: !IDGenerator.isFullID(id))
+    }
+}

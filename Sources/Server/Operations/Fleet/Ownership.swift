@@ -1,0 +1,144 @@
+// Finding the shard that serves a request. Each check does nothing outside a fleet.
+//
+// The checks only steer a request. Apply decides whether a write takes effect, and a read hides rows of other shards.
+
+extension MemoryOperations {
+    /// How long the owner may work on a request of many steps, such as a large removal.
+    static let manyStepsSeconds = 600
+
+    /// The name of this shard, or nil outside a fleet.
+    public var shardName: String? { service.fleet()?.shardName }
+
+    /// Returns the newest map that this node has seen. It may be ahead of this shard's log.
+    func fleetMap() -> FleetMap? { service.fleet().map(newestMap) }
+
+    func newestMap(of fleet: FleetState) -> FleetMap { router.map(ifNewerThan: fleet.map.version) ?? fleet.map }
+
+    /// Remembers another shard's map until this shard's log has caught up with it.
+    func learn(_ map: FleetMap) { router.learn(map) }
+
+    /// Throws unless this shard serves reads of the namespace.
+    func requireOwner(of namespace: String, _ caller: Caller) throws(OperationError) {
+        guard let fleet = service.fleet() else { return }
+        let owner = newestMap(of: fleet).owner(of: namespace)
+        guard owner == fleet.shardName else { throw .elsewhere(owner) }
+        guard fleet.owns(namespace) else { throw OperationError(.moving) }
+    }
+
+    /// Throws unless this shard takes writes to all of the namespaces.
+    /// - Parameter seconds: How much longer than for an ordinary write the owner may take.
+    func requireWriter(
+        of namespaces: @autoclosure () -> [String], taking seconds: Int = 0, _ caller: Caller
+    ) throws(OperationError) {
+        guard let fleet = service.fleet() else { return }
+        let (namespaces, map) = (namespaces(), newestMap(of: fleet))
+        let owners = Set(namespaces.map(map.owner))
+        guard owners.count <= 1 else { throw .acrossShards(owners) }
+        if let owner = owners.first, owner != fleet.shardName { throw .elsewhere(owner, taking: seconds) }
+        guard namespaces.allSatisfy({ fleet.ownership(of: $0) == .owned }) else { throw OperationError(.moving) }
+    }
+
+    /// Throws unless this shard takes writes to all of the records.
+    func requireWriter(
+        ofRecords selections: @autoclosure () -> [RecordSelection], _ caller: Caller
+    ) throws(OperationError) {
+        guard let fleet = service.fleet() else { return }
+        let (selections, map) = (selections(), newestMap(of: fleet))
+        let spaces = selections.filter { !$0.isPrefix }.map(\.space.namespace)
+        let below = selections.filter(\.isPrefix).flatMap { caller.owners(within: ShardReach($0), in: map) }
+        let owners = Set(spaces.map(map.owner) + below)
+        guard owners.count <= 1 else { throw .acrossShards(owners) }
+        if let owner = owners.first, owner != fleet.shardName { throw .elsewhere(owner) }
+        guard map.epoch(of: fleet.shardName) == fleet.epoch else { throw OperationError(.moving) }
+        try requireWriter(of: spaces, caller)
+    }
+
+    /// Throws unless this shard is the root.
+    func requireRoot(_ caller: Caller) throws(OperationError) {
+        if let fleet = service.fleet(), !fleet.isRoot { throw .elsewhere(fleet.map.root) }
+    }
+
+    /// Throws unless this is the only shard within both a subtree and the caller's grants.
+    /// - Parameter prefix: Nil for all namespaces.
+    func requireOnlyShard(
+        within prefix: String? = nil, toWrite isWrite: Bool = false, _ caller: Caller
+    ) throws(OperationError) {
+        guard let fleet = service.fleet(), let shards = owners(within: .subtree(prefix), caller) else { return }
+        guard shards.count <= 1 else { throw OperationError(.severalShards(shards)) }
+        if let only = shards.first, only != fleet.shardName {
+            throw .elsewhere(only, taking: isWrite ? Self.manyStepsSeconds : 0)
+        }
+        // A write would pass over frozen rows, and a shard that is behind its own move would miss those that arrive.
+        let isBehind = newestMap(of: fleet).epoch(of: fleet.shardName) != fleet.epoch
+        if isBehind || (isWrite && fleet.move?.phase == .frozen) { throw OperationError(.moving) }
+    }
+
+    /// Throws unless this shard serves a request whose namespace is optional.
+    func requireOwner(ofOptional namespace: String?, toWrite: Bool = false, _ caller: Caller) throws(OperationError) {
+        guard let namespace else { return try requireOnlyShard(toWrite: toWrite, caller) }
+        guard toWrite else { return try requireOwner(of: namespace, caller) }
+        try requireWriter(of: [namespace], taking: Self.manyStepsSeconds, caller)
+    }
+
+    /// Throws if the lease that guards a write belongs to another shard, whose log this one cannot consult.
+    func requireOwnLease(_ caller: Caller) throws(OperationError) {
+        guard let lease = caller.lease, let fleet = service.fleet(), !fleet.owns(lease.name) else { return }
+        try requireSameEpoch(caller)
+        throw .acrossShards([fleet.shardName, fleet.map.owner(of: lease.name)])
+    }
+
+    /// Throws in a fleet, for the protocol that exchanges whole stores.
+    func refuseSyncInFleet() throws(OperationError) {
+        guard service.fleet() != nil else { return }
+        throw OperationError(
+            .conflict(
+                "a fleet does not sync with v0.6.3, because sync matches titles over a whole store; "
+                    + "use export and import, or sync with a cluster that is not in a fleet"))
+    }
+
+    /// Whether this shard has given or taken a subtree since the request was routed.
+    func hasMoved(during caller: Caller) -> Bool { caller.routedEpoch.map { $0 != service.fleet()?.epoch } ?? false }
+
+    func requireSameEpoch(_ caller: Caller) throws(OperationError) {
+        if hasMoved(during: caller) { throw OperationError(.moving) }
+    }
+
+    /// Throws if a write did nothing because it met a move, or rows of another shard.
+    func checkOwnership(of outcome: Outcome, _ caller: Caller) throws(OperationError) {
+        if case .refused(.frozen, _) = outcome { throw OperationError(.moving) }
+        if caller.routedEpoch != nil, outcome.foundNothing { try requireSameEpoch(caller) }
+        guard case .refused(.elsewhere, let owner) = outcome else { return }
+        guard caller.routedEpoch != nil, let shardName else { throw .elsewhere(owner) }
+        try requireSameEpoch(caller)
+        throw .acrossShards([shardName, owner])
+    }
+}
+
+extension OperationError {
+    /// The refusal of a write that would need a transaction across logs.
+    static func acrossShards(_ shards: Set<String>) -> OperationError {
+        let names = shards.sorted().map { "'\($0)'" }.joined(separator: " and ")
+        return OperationError(
+            .conflict(
+                "this write involves the shards \(names), but one write can use only one shard, so nothing was "
+                    + "written; split it, or bring the namespaces together with 'mneme fleet move'"))
+    }
+
+    /// The message for `Reason.severalShards`.
+    public static func text(severalShards shards: [String]) -> String {
+        "this request is served by one shard at a time, and reaches \(shards.joined(separator: ", ")); "
+            + "name a namespace, or repeat it for each shard with the header X-Mneme-Shard"
+    }
+
+    /// The message for a request that is still refused by `Reason.moving` or `Reason.elsewhere` when its time is up.
+    public static let movingText =
+        "the namespace is being moved to another shard, so nothing was written; try again in a moment"
+
+    /// Whether the request must run again, here or on another shard.
+    public var needsRouting: Bool {
+        switch reason {
+        case .elsewhere, .moving: true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,187 @@
+// Serving a client's request in a fleet: here, on its owner, or after a wait for a move.
+
+import Synchronization
+
+/// What a node keeps in memory to route requests.
+final class FleetRouter: Sendable {
+    private struct Counts {
+        var byResult: [Result: UInt64] = [:]
+        var time = Duration.zero
+    }
+
+    /// How a forwarded request ended.
+    enum Result: String, CaseIterable { case answered, misdirected, failed }
+
+    private let hint = Mutex<FleetMap?>(nil)
+    private let counts = Mutex<[String: Counts]>([:])
+
+    func map(ifNewerThan version: UInt64) -> FleetMap? { hint.withLock { $0?.version ?? 0 > version ? $0 : nil } }
+    func learn(_ map: FleetMap) { hint.withLock { if map.version > $0?.version ?? 0 { $0 = map } } }
+
+    func count(_ result: Result, to shard: String, time: Duration) {
+        counts.withLock {
+            $0[shard, default: Counts()].byResult[result, default: 0] += 1
+            $0[shard, default: Counts()].time += time
+        }
+    }
+
+    /// The metrics in Prometheus text format. They are empty until a request has been forwarded.
+    var metricsText: String {
+        let rows = counts.withLock { $0 }.sorted { $0.key < $1.key }
+        if rows.isEmpty { return "" }
+        let (total, seconds) = ("mneme_fleet_forwarded_total", "mneme_fleet_forwarded_seconds_total")
+        var lines = ["# HELP \(seconds) Time spent waiting for other shards.", "# TYPE \(seconds) counter"]
+        lines += rows.map { "\(seconds){shard=\"\($0.key)\"} \($0.value.time / .seconds(1))" }
+        lines += ["# HELP \(total) Requests forwarded to other shards, by result.", "# TYPE \(total) counter"]
+        for (shard, row) in rows {
+            lines += Result.allCases.map { "\(total){shard=\"\(shard)\",result=\"\($0)\"} \(row.byResult[$0] ?? 0)" }
+        }
+        return lines.joined(separator: "\n") + "\n"
+    }
+}
+
+/// The result of routing a request.
+public enum Routed<Value> {
+    case here(Value)
+    /// The response of the owner, or this node's refusal of a request that was forwarded to it.
+    case response(ShardResponse)
+}
+
+/// The body of a 421.
+private struct Misdirection: Codable {
+    /// The refusing shard's map, if it is newer than the sender's.
+    var map: FleetMap?
+}
+
+extension MemoryOperations {
+    private static let firstPause = Duration.milliseconds(5)
+    private static let pauseMax = Duration.milliseconds(200)
+
+    /// Runs a request on this node, and forwards it if its operation finds that another shard must serve it.
+    /// - Parameters:
+    ///   - isRead: Whether running the request twice is harmless.
+    ///   - request: The bytes to forward.
+    ///   - here: Serves the request. It runs again whenever a move got in its way.
+    public func route<Value>(
+        _ caller: Caller, isRead: Bool, request: () -> ShardRequest, here: (Caller) async throws -> Value
+    ) async throws -> Routed<Value> {
+        let deadline = ContinuousClock.now + .milliseconds(stepMilliseconds(caller))
+        var pause = Self.firstPause
+        while true {
+            let version = fleetMap()?.version
+            var attempt = caller
+            attempt.routedEpoch = service.fleet()?.epoch
+            do {
+                try requireConfinedShard(caller)
+                let value = try await here(attempt)
+                if !isRead || !hasMoved(during: attempt) { return .here(value) }
+            } catch let error as OperationError where error.needsRouting {
+                if let response = try await redirect(after: error, attempt, request) { return .response(response) }
+            } catch {
+                guard isRead, hasMoved(during: attempt) else { throw error }
+            }
+            guard ContinuousClock.now < deadline, caller.client?.hasLeft != true, caller.client?.isEnding != true
+            else { throw OperationError(.moving) }
+            guard fleetMap()?.version == version else { continue }
+            do { try await Task.sleep(for: pause) } catch { throw OperationError(.moving) }
+            pause = min(pause * 2, Self.pauseMax)
+        }
+    }
+
+    /// The longest that one step of a request waits for a cluster.
+    func stepMilliseconds(_ caller: Caller) -> Int {
+        caller.milliseconds(atMost: min(options.writeTimeoutMilliseconds, caller.waitMillisecondsMax))
+    }
+
+    private func requireConfinedShard(_ caller: Caller) throws(OperationError) {
+        guard let shard = caller.confinedShard, let fleet = service.fleet(), shard != fleet.shardName else { return }
+        guard fleet.shard(named: shard) != nil else {
+            throw .invalid(
+                "X-Mneme-Shard names '\(Validation.shortened(shard))', which is not a shard of this fleet; "
+                    + "'mneme fleet status' lists the shards")
+        }
+        throw .elsewhere(shard, taking: Self.manyStepsSeconds)
+    }
+
+    /// Returns the response to a request that this shard does not serve now, or nil if it should run again.
+    private func redirect(
+        after error: OperationError, _ caller: Caller, _ request: () -> ShardRequest
+    ) async throws(OperationError) -> ShardResponse? {
+        var owner: String?
+        if case .elsewhere(let shard) = error.reason, shard != shardName { owner = shard }
+        if let owner, let confined = caller.confinedShard, confined != owner {
+            // This node may not have applied the move that made its shard the owner.
+            try await barrier(.linearizable, caller)
+            if hasMoved(during: caller) { return nil }
+            throw OperationError(
+                .conflict(
+                    "shard '\(owner)' serves this request, but X-Mneme-Shard confines it to '\(confined)', so nothing "
+                        + "was written; send it without that header"))
+        }
+        if caller.isForwarded {
+            return ShardResponse(
+                status: ShardResponse.misdirected, headers: [("content-type", "application/json")],
+                body: try Wire.encode(Misdirection(map: map(newerThanThatOf: caller))))
+        }
+        guard let owner else { return nil }
+        var forwarded = request()
+        // The owner may wait once for a read barrier and once for its log.
+        forwarded.timeoutMilliseconds = 2 * stepMilliseconds(caller) + 1_000 * (1 + (error.ownerSeconds ?? 0))
+        forwarded.isPrompt = error.ownerSeconds ?? 0 == 0
+        return try await forward(forwarded, to: owner, caller)
+    }
+
+    private func forward(
+        _ request: ShardRequest, to shard: String, _ caller: Caller
+    ) async throws(OperationError) -> ShardResponse? {
+        let start = ContinuousClock.now
+        var result = FleetRouter.Result.failed
+        defer { router.count(result, to: shard, time: .now - start) }
+        let response = try await send(request, to: shard, at: nil, as: caller)
+        guard response.header(ShardEnvelope.shardHeader) == shard else {
+            let text = "something other than shard '\(shard)' answered at its address (\(response.errorText))"
+            throw request.isRepeatable ? .unavailable(text) : OperationError(.service(.outcomeUnknown(reason: text)))
+        }
+        result = response.status == ShardResponse.misdirected ? .misdirected : .answered
+        if result == .answered { return response }
+        if let map = try Wire.decode(Misdirection.self, from: response.body).map { learn(map) }
+        return nil
+    }
+
+    /// Returns this node's map if the node that sent the request has an older one.
+    func map(newerThanThatOf caller: Caller) -> FleetMap? {
+        guard let version = caller.senderMapVersion, let map = fleetMap(), map.version > version else { return nil }
+        return map
+    }
+
+    /// Sends a request to a shard in the caller's name.
+    /// - Parameter shard: Nil if any shard may answer.
+    func send(
+        _ request: ShardRequest, to shard: String?, at given: [String]?, as caller: Caller
+    ) async throws(OperationError) -> ShardResponse {
+        guard let fleet = service.fleet() else {
+            throw .unavailable("this cluster is not in a fleet; 'mneme fleet add' makes it a shard of one")
+        }
+        let name = shard.map { "shard '\($0)'" } ?? "a node of the fleet"
+        guard let addresses = given ?? shard.flatMap(fleet.shard(named:)).map(options.shardAddresses.addresses) else {
+            throw .unavailable("this node has not received the addresses of \(name) from the root yet; try again")
+        }
+        var request = try sealed(request, for: shard, as: caller, fleet)
+        request.client = caller.client
+        return try await transmit(request, to: name, at: addresses)
+    }
+
+    func transmit(
+        _ request: ShardRequest, to name: String, at addresses: [String]
+    ) async throws(OperationError) -> ShardResponse {
+        guard let transport = options.fleetTransport else { throw .unavailable("this node cannot reach \(name)") }
+        do { return try await transport.send(request, to: name, at: addresses) } catch {
+            switch error {
+            case .broken(let cause) where !request.isRepeatable:
+                throw OperationError(.service(.outcomeUnknown(reason: "\(name) did not answer (\(cause))")))
+            case .broken(let cause), .notSent(let cause):
+                throw .unavailable("\(name) cannot be reached (\(cause)); try again, or check 'mneme fleet status'")
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+// What one shard of a fleet has under an id, so that a request by id can be sent to the shard that holds it.
+
+/// The ids that a request names.
+public struct IDSearch: Codable, Sendable {
+    /// The rows that the ids may belong to.
+    public enum Kind: String, Codable, Sendable {
+        case live, archived, pending, subscription
+        /// Live, archived and deleted memories.
+        case known
+        /// Known memories, pending actions, and ids that were erased.
+        case erasable
+    }
+
+    public var kind: Kind
+    public var ids: [String]
+    /// Whether the only id may be the beginning of one.
+    public var allowsPrefix: Bool
+
+    public init(_ kind: Kind, _ ids: [String], allowsPrefix: Bool = false) {
+        self.kind = kind
+        self.ids = ids
+        self.allowsPrefix = allowsPrefix
+    }
+}
+
+/// One shard's answer to an `IDSearch`. The ids are whole, also for a prefix.
+public struct IDMatches: Codable, Sendable {
+    /// The shard's epoch in the state that was read.
+    public var epoch: UInt64
+    /// The ids of rows that the shard owns.
+    public var present: [String] = []
+    /// The ids of which only a trace is left here. Their rows may have moved to another shard.
+    public var former: [String] = []
+    /// Whether an earlier attempt of the request did something here.
+    public var hasOutcome = false
+}
+
+extension Outcome {
+    /// Whether the command changed nothing because the rows that it named were absent.
+    public var foundNothing: Bool {
+        switch self {
+        case .notFound, .counted(0), .refused(.memoryMissing, _), .refused(.pendingMissing, _): true
+        case .archived(let archived, _): archived.isEmpty
+        default: false
+        }
+    }
+}
+
+extension StoreReader {
+    /// Looks for ids among the rows that this reader may see, and for the kept outcome of a request.
+    public func matches(of search: IDSearch, idempotencyKey: String?, caller: String?) throws(StoreError) -> IDMatches {
+        var matches = IDMatches(epoch: fleet?.epoch ?? 0)
+        for given in search.ids {
+            if try holds(given, as: search.kind) {
+                matches.present.append(given)
+            } else if try hasTrace(of: given, as: search.kind) {
+                matches.former.append(given)
+            } else if search.allowsPrefix {
+                for id in try ids(beginningWith: given, as: search.kind) {
+                    if try holds(id, as: search.kind) { matches.present.append(id) } else { matches.former.append(id) }
+                }
+            }
+        }
+        if let idempotencyKey {
+            matches.hasOutcome = try keptOutcome(key: idempotencyKey, of: caller)?.foundNothing == false
+        }
+        return matches
+    }
+
+    private func holds(_ id: String, as kind: IDSearch.Kind) throws(StoreError) -> Bool {
+        func owns(_ namespace: String) -> Bool { fleet?.owns(namespace) ?? true }
+        func shows(_ memory: Memory?) -> Bool { memory.map { canSee($0) && owns($0.namespace) } ?? false }
+        switch kind {
+        case .live: return shows(try memory(id: id))
+        case .archived: return shows(try database.archivedVersion(of: id))
+        case .pending: return try pendingAction(id: id).map { owns($0.namespace) } ?? false
+        case .known: return shows(try history(of: id, before: nil, limit: 1)?.versions.first?.memory)
+        case .erasable: return try holds(id, as: .known) ? true : holds(id, as: .pending)
+        case .subscription:
+            let sql = "SELECT namespace_filter FROM subscriptions WHERE id = ?1"
+            return try database.row(sql, [.text(id)]) { $0.optionalText(0).map(owns) ?? true } ?? false
+        }
+    }
+
+    private func hasTrace(of id: String, as kind: IDSearch.Kind) throws(StoreError) -> Bool {
+        switch kind {
+        case .archived, .pending, .subscription: return false
+        case .live: return try wasID(id)
+        case .known, .erasable: return try wasID(id) ? true : ids(beginningWith: id, as: kind).contains(id)
+        }
+    }
+
+    private func ids(beginningWith prefix: String, as kind: IDSearch.Kind) throws(StoreError) -> [String] {
+        switch kind {
+        case .archived, .pending, .subscription: return []
+        case .known: return try knownIDs(withPrefix: prefix)
+        case .erasable: return try knownIDs(withPrefix: prefix) + erasedOrRequestIDs(withPrefix: prefix)
+        case .live:
+            switch try lookup(prefix) {
+            case .found(let memory): return [memory.id]
+            case .ambiguous(let ids): return ids
+            case .notFound: return []
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+import JSON
+import Testing
+
+@testable import API
+@testable import HTTPServer
+@testable import Operations
+@testable import TestSupport
+
+/// A request by id reaches the shard that holds the id, and is 404 only if every shard has denied it.
+struct LocatingTests {
+    private static let absent = "00000000-0000-4000-8000-000000000002"
+    private let fleet: TestFleet
+    private var node: KeyedNode { fleet.node("s1") }
+
+    init() async throws { fleet = try await TestFleet(shards: 3, placing: ["eu": "s2", "us": "s3"]) }
+
+    private func add(_ id: String, in namespace: String) async {
+        let made = await node.expect(200, "POST import", "{'memories':[\(KeyedNode.row(id, in: namespace))]}", by: nil)
+        #expect(made["imported"] == 1)
+    }
+
+    @Test func `an id names the shard that made it, and no other is asked`() async throws {
+        let id = await node.store(in: "us", by: nil)
+        #expect(id.hasSuffix("0003") && IDGenerator.isFullID(id))
+        fleet.network.clearSent()
+        await fleet.node("s3").expect(200, "GET memories/\(id)", by: nil)
+        #expect(fleet.network.sent.isEmpty)
+        await node.expect(200, "GET memories/\(id)", by: nil)
+        #expect(Set(fleet.network.sent.map(\.address)) == ["http://s3"])
+    }
+
+    @Test func `an id with a wrong hint is found, even if the hinted shard is down`() async throws {
+        await add(Self.absent, in: "us")
+        await node.expect(200, "GET memories/\(Self.absent)", by: nil)
+        fleet.stop("s2")
+        await node.expect(200, "DELETE memories/\(Self.absent)", by: nil)
+    }
+
+    @Test func `404 needs an answer from every shard at the expected epoch`() async throws {
+        let lines = ["GET memories/\(Self.absent)", "DELETE memories/\(Self.absent)", "GET memories/none"]
+        for line in lines { await node.expect(404, line, by: nil) }
+        fleet.stop("s3")
+        for line in lines { #expect(await node.expect(503, line, by: nil).text.contains("'s3'")) }
+        fleet.start("s3")
+        // The source has released the subtree, and the target does not show its rows yet.
+        try await fleet.place("eu", on: "s3", telling: ["s2"])
+        for line in lines { await node.with("x-max-wait-ms", "30").expect(503, line, by: nil) }
+    }
+
+    @Test func `a prefix is compared with the ids of all shards`() async throws {
+        await add("note-1", in: "home")
+        await add("note-10", in: "eu")
+        await add("note-22", in: "us")
+        for asked in fleet.names.map(fleet.node) {
+            #expect(await asked.expect(400, "GET memories/note-", by: nil).text.contains("3 matches"))
+            #expect(await asked.expect(200, "GET memories/note-1", by: nil)["memory"]?["id"] == "note-1")
+            #expect(await asked.expect(200, "GET memories/note-2", by: nil)["memory"]?["id"] == "note-22")
+        }
+        fleet.stop("s2")
+        await node.expect(503, "GET memories/note-2", by: nil)
+        fleet.start("s2")
+        await node.expect(200, "DELETE memories/note-1", by: nil)
+        for asked in fleet.names.map(fleet.node) { await asked.expect(404, "DELETE memories/note-1", by: nil) }
+        await node.expect(200, "GET memories/note-10", by: nil)
+    }
+
+    @Test func `an imported id that two shards have is a conflict`() async throws {
+        await add("twin", in: "eu")
+        await add("twin", in: "us")
+        #expect(await node.expect(409, "DELETE memories/twin", by: nil).text.contains("s2 and s3"))
+    }
+
+    @Test(arguments: [36, 8])
+    func `a repeated delete gets its first answer through every node`(length: Int) async throws {
+        let line = "DELETE memories/\(await node.store(in: "eu", by: nil).prefix(length))"
+        let keyed = fleet.names.map { fleet.node($0).with("idempotency-key", "k").with("x-agent-id", "ann") }
+        for asked in keyed { await asked.expect(200, line, by: nil) }
+        await node.expect(404, line, by: nil)
+    }
+
+    @Test func `a deleted or archived memory is found for its history, revert, restore and erasure`() async throws {
+        let (deleted, archived) = (
+            await node.store(201, "a", in: "eu", by: nil), await node.store(201, "b", in: "us", by: nil)
+        )
+        await node.expect(200, "DELETE memories/\(deleted)", by: nil)
+        let history = await node.expect(200, "GET /api/v2/memories/\(deleted.prefix(8))/history", by: nil)
+        let version = history["versions"]?.arrayValue?.last?["version"]?.text ?? ""
+        await node.expect(200, "POST /api/v2/memories/\(deleted)/revert", "{'version':\(version)}", by: nil)
+        await node.expect(200, "POST archive", "{'ids':['\(archived)']}", by: nil)
+        await node.expect(200, "POST archive/\(archived)/restore", by: nil)
+        for _ in 0..<2 {
+            let erased = await node.call("POST /api/v2/memories/\(archived)/erase", "{'wait_ms':0}", by: nil)
+            #expect(erased.status == 202 && erased.headers["x-mneme-shard"] == "s3", "\(erased.text)")
+        }
+    }
+}
