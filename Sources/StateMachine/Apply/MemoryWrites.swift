@@ -9,14 +9,8 @@ extension ApplyContext {
     func remove(
         _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
     ) throws(StoreError) {
-        titleChanges?.append(TitleChange(row: existing.row, namespace: existing.memory.namespace))
         try recordCascades(of: existing.memory.id)
-        try removeText(existing)
-        try statements.deleteMemory.bind(1, existing.row)
-        try statements.deleteMemory.run()
-        digest.memoryRemoved(row: existing.row, id: existing.memory.id)
-        try forgetVector(row: existing.row)
-        try removeNameKey(row: existing.row)
+        try removeRow(existing)
         try removeLinks(of: existing.memory.id)
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
@@ -29,6 +23,17 @@ extension ApplyContext {
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory)
         try removeCopies(of: memory.id, last: memory)
         try recordRemovalOfOtherIDs(kind, of: memory)
+    }
+
+    /// Removes a row with its text, vectors and name key, and records no change.
+    func removeRow(_ existing: MemoryRow) throws(StoreError) {
+        titleChanges?.append(TitleChange(row: existing.row, namespace: existing.memory.namespace))
+        try removeText(existing)
+        try statements.deleteMemory.bind(1, existing.row)
+        try statements.deleteMemory.run()
+        digest.memoryRemoved(row: existing.row, id: existing.memory.id)
+        try forgetVector(row: existing.row)
+        try removeNameKey(row: existing.row)
     }
 
     /// Records the removal of a memory's links and standards, from feature level 9 on.
@@ -60,6 +65,16 @@ extension ApplyContext {
     func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
         // A restored memory stays marked as validly signed, even if the signer has been revoked since.
         let memory = try sealed(memory, over: kind == .restored ? memory : nil)
+        try insertRow(memory)
+        try recordLocalVersion(memory)
+        if kind == .restored { try recordVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
+        try record(kind, id: memory.id, other: memory.namespace, subject: memory)
+    }
+
+    /// Inserts a memory exactly as it is, and records no change.
+    /// - Returns: its row number.
+    @discardableResult
+    func insertRow(_ memory: Memory) throws(StoreError) -> Int64 {
         let row = meta.nextRow
         meta.nextRow += 1
         let tagsText = TagsText.encode(memory.tags)
@@ -74,9 +89,7 @@ extension ApplyContext {
         digest.memoryWritten(row: row, memory)
         try vectorize(newRow: row, memory)
         try addNameKey(row: row, memory)
-        try recordLocalVersion(memory)
-        if kind == .restored { try recordVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
-        try record(kind, id: memory.id, other: memory.namespace, subject: memory)
+        return row
     }
 
     func write(_ memory: Memory, over existing: MemoryRow) throws(StoreError) {

@@ -36,7 +36,7 @@ extension ApplyContext {
         memory.tier = .long
         memory.expiresAt = nil
         memory.updatedAt = later(command.at, than: existing.memory.updatedAt)
-        memory.version = index
+        memory.version = version
         try write(memory, over: existing)
         return .promoted(id: memory.id)
     }

@@ -42,7 +42,7 @@ extension ApplyContext {
         memory.tier = .long
         memory.expiresAt = nil
         memory.updatedAt = later(at, than: memory.updatedAt)
-        memory.version = index
+        memory.version = version
         try write(memory, over: existing)
     }
 

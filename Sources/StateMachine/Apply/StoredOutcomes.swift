@@ -93,8 +93,9 @@ extension ApplyContext {
         return nil
     }
 
-    func saveOutcome(_ idempotency: Idempotency, outcome: [UInt8]) throws(StoreError) {
-        let number = Int64(bitPattern: index)
+    /// - Parameter namespace: in a fleet, the namespace with which the outcome moves to another shard.
+    func saveOutcome(_ idempotency: Idempotency, outcome: [UInt8], namespace: String?) throws(StoreError) {
+        let number = Int64(bitPattern: version)
         let statement = statements.insertOutcome
         try statement.bind(1, number)
         try statement.bind(2, idempotency.key)
@@ -103,6 +104,7 @@ extension ApplyContext {
         try statement.bind(5, outcome)
         try statement.run()
         digest.outcomeWritten(number: number, idempotency, loggedAt: logTime, outcome: outcome)
+        if let namespace { try update(.outcomeNamespaces, [.integer(number), .text(namespace)]) }
         outcomeLedger.rows += 1
         outcomeLedger.outcomeBytes += Int64(outcome.count)
         outcomeLedger.owners.add(key: idempotency.key, rows: 1, bytes: Int64(outcome.count))
@@ -191,7 +193,7 @@ extension ApplyContext {
         outcomeLedger.oldest = try OutcomeLedger.oldest(statements.oldestOutcome)
     }
 
-    private func removeOutcome(number: Int64, outcomeBytes: Int64) throws(StoreError) {
+    func removeOutcome(number: Int64, outcomeBytes: Int64) throws(StoreError) {
         let key = try row("SELECT key FROM sessions WHERE number = ?1", [.integer(number)]) { $0.text(0) }
         if let key { outcomeLedger.owners.add(key: key, rows: -1, bytes: -outcomeBytes) }
         try statements.deleteOutcome.bind(1, number)

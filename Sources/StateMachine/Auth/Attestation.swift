@@ -131,7 +131,7 @@ extension ApplyContext {
     /// - Parameter isSent: the command comes directly from a caller, rather than from a stored row.
     func refusal(ofSigning command: StoreCommand, isSent: Bool) throws(StoreError) -> Outcome? {
         if !command.metadata.mayHoldSignature, try !requiresSignature(in: command.namespace) { return nil }
-        var memory = command.memory(version: index)
+        var memory = command.memory(version: version)
         var held = try titleHolder(command.namespace, command.title, at: command.at)
         if held != nil, MessageRow.isInbox(command.namespace) {
             memory.title = MessageRow.withUniqueTitle(command).title
@@ -157,7 +157,8 @@ extension ApplyContext {
         """
 
     private func requiresSignature(in namespace: String) throws(StoreError) -> Bool {
-        guard meta.hasKeys, origin == nil, standardsCount > 0 else { return false }
+        guard meta.hasKeys, origin == nil, hasPolicies else { return false }
+        if subtreeRules.over(namespace).contains(where: { $0.policy?.requiresSignature == true }) { return true }
         // Every write gets here, even without authentication, so a substring check avoids parsing the namespace's
         // policy in most cases.
         for name in policyNames(over: namespace) where try row(Self.mentionSQL, [.text(name)], { _ in true }) != nil {

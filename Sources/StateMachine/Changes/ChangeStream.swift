@@ -73,15 +73,10 @@ extension ApplyContext {
 
     /// Inserts a change under the next number, with the current entry's time, caller and origin.
     func append(_ change: Change) throws(StoreError) {
-        guard var counters = changeCounters else { return }
-        // An entry has about 16 million change numbers. Further changes, as from a huge forget, count as already
-        // trimmed.
-        guard counters.sequence < 1 << Change.sequenceBits - 1 else { return try skipChange(&counters) }
-        let number = Change.number(index: index, sequence: counters.sequence)
         var before = ByteWriter(capacity: change.before == nil ? 0 : 512)
         if let memory = change.before { OutcomeCodec.write(memory, to: &before) }
         var values: [Value] = [
-            .integer(number), .integer(entryTime), .integer(Int64(change.kind.rawValue)), .optional(caller),
+            .null, .integer(entryTime), .integer(Int64(change.kind.rawValue)), .optional(caller),
             .optional(origin), .text(change.id), .optional(change.other), .optional(change.detail),
             change.before == nil ? .null : .blob(before.bytes),
         ]
@@ -89,17 +84,30 @@ extension ApplyContext {
             values += [.optional(change.title)] + Change.Place.values(change.place)
             values += Change.Place.values(change.otherPlace)
         }
-        try insert(meta.hasLevel9Rules ? .placedChanges : .changes, values)
+        if versionOffset > 0 { values.append(.unsigned(version)) }
+        let table: Table = versionOffset > 0 ? .versionedChanges : meta.hasLevel9Rules ? .placedChanges : .changes
+        try append(change, to: table, values, textBytes: before.bytes.count)
+    }
+
+    /// Inserts the row of a change, with the next number in place of its first value.
+    func append(_ change: Change, to table: Table, _ values: consuming [Value], textBytes: Int) throws(StoreError) {
+        guard var counters = changeCounters else { return }
+        // An entry has about 16 million change numbers. Further changes, as from a huge forget, count as already
+        // trimmed.
+        guard counters.sequence < 1 << Change.sequenceBits - 1 else { return try skipChange(&counters) }
+        let number = Change.number(index: index, sequence: counters.sequence)
+        values[0] = .integer(number)
+        try insert(table, values)
         if counters.sequence == 0 { try recordCredential() }
         counters.sequence += 1
         if change.kind.isOfRecord { counters.records += 1 } else { counters.count += 1 }
-        counters.beforeBytes += Int64(before.bytes.count)
+        counters.beforeBytes += Int64(textBytes)
         counters.last = number
         changeCounters = counters
         peerProgress.lastChange = number
         if change.kind == .deleted { try addTombstone(change.id) }
         if meta.hasLevel9Rules {
-            try trim(after: change, textBytes: before.bytes.count)
+            try trim(after: change, textBytes: textBytes)
         } else {
             try removeOldChanges()
         }

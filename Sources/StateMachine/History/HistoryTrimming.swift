@@ -134,7 +134,7 @@ extension ApplyContext {
     }
 
     /// Removes a change that is no longer in the stream, and its entry's credential if no other change needs it.
-    private func removeChange(_ number: Int64) throws(StoreError) {
+    func removeChange(_ number: Int64) throws(StoreError) {
         let found = try row(
             "SELECT namespace, length(before), detail, \(Change.isOfRecordSQL) FROM changes WHERE number = ?1",
             [.integer(number)]

@@ -43,19 +43,19 @@ extension ChangeKind {
 extension Change {
     /// An SQL condition for the changes by which a caller, a peer or expiry wrote or removed a memory of this store.
     static let isWriteSQL = """
-        kind <= \(ChangeKind.expired.rawValue) AND origin IS NOT '\(correction)' AND other IS NOT NULL \
+        \(isHistorySQL) AND origin IS NOT '\(correction)' AND other IS NOT NULL \
         AND detail IS NOT '\(promotedByRecall)'
         """
 }
 
 extension Database {
-    /// Returns the newest change that wrote or removed a memory at or before a log index, without its `before`.
-    func lastWrite(of id: String, through index: UInt64 = Change.indexMax) throws(StoreError) -> Change? {
+    /// Returns the newest change that wrote or removed a memory at or before a version, without its `before`.
+    func lastWrite(of id: String, through version: UInt64 = Change.indexMax) throws(StoreError) -> Change? {
         try row(
             """
             SELECT \(changeColumns(before: "NULL")) FROM changes WHERE id = ?1 AND number < ?2 AND \(Change.isWriteSQL)
             ORDER BY number DESC LIMIT 1
-            """, [.text(id), .integer(Change.number(index: min(index, Change.indexMax) + 1))]
+            """, [.text(id), .integer(firstChange(of: id, fromVersion: min(version, Change.indexMax) + 1))]
         ) { statement throws(StoreError) in try Change(statement) }
     }
 
@@ -71,6 +71,7 @@ extension Database {
             guard try body(current) else { return }
             limit = current.version
         }
+        let first = try firstChange(of: id, fromVersion: limit)
         // A state is kept by the change that replaced it, so the search starts at the first change from `limit` on.
         let statement = try statement(
             """
@@ -80,7 +81,7 @@ extension Database {
             ORDER BY number DESC
             """)
         defer { statement.reset() }
-        try statement.bind([.text(id), .integer(Change.number(index: min(limit, Change.indexMax)))])
+        try statement.bind([.text(id), .integer(first)])
         while try statement.step() {
             guard let memory = try Change(statement).before, memory.version < limit else { continue }
             guard try body(memory) else { return }

@@ -97,7 +97,7 @@ extension StoreReader {
             FROM changes WHERE id = ?1 AND number >= ?2 AND \(Change.isWriteSQL) ORDER BY number
             """, [.text(id), .integer(number)]
         ) { statement throws(StoreError) in
-            (change: try Change(statement), hadNoState: statement.int64(Int32(Table.placedChanges.columns.count)) == 1)
+            (change: try Change(statement), hadNoState: statement.int64(Int32(statement.columnCount - 1)) == 1)
         }
         guard let first = rows.first, try redacted(first.change) != nil, let newest = rows.last?.change else {
             return nil

@@ -43,6 +43,7 @@ extension PendingRow {
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
         options.write(to: &bytes)
+        try token()?.write(to: &bytes)
         var row = self
         row.payload = object.text
         row.command = bytes.bytes
@@ -83,13 +84,13 @@ extension ApplyContext {
     /// Removes the text of the decided requests to store under the title that a rename or move gave up. Call this before
     /// the change loses its earlier memory, because nothing else connects those requests with the memory.
     func removeRequestTexts(precedingRename number: Int64) throws(StoreError) {
-        guard let before = try change(number)?.before else { return }
+        guard let rename = try change(number), let before = rename.before else { return }
         for spelling in ComposedText.variants(of: before.title) {
             let requests = try rows(
                 """
                 SELECT number FROM pending WHERE namespace = ?1 AND title = ?2 AND number < ?3 AND status <> 'pending'
                 ORDER BY number
-                """, [.text(before.namespace), .text(spelling), .integer(Int64(Change.index(ofNumber: number)))]
+                """, [.text(before.namespace), .text(spelling), .unsigned(rename.version)]
             ) { $0.int64(0) }
             for request in requests { try removeText(ofRequest: request) }
         }
@@ -250,7 +251,7 @@ extension ApplyContext {
         return titles
     }
 
-    private func changeNumbers(of id: String, where condition: String = "1") throws(StoreError) -> [Int64] {
+    func changeNumbers(of id: String, where condition: String = "1") throws(StoreError) -> [Int64] {
         try rows("SELECT number FROM changes WHERE id = ?1 AND \(condition) ORDER BY number", [.text(id)]) {
             $0.int64(0)
         }

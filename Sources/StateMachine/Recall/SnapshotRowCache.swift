@@ -6,23 +6,26 @@
 /// case the bound is higher.
 struct SnapshotRowCache {
     let directory: RowDirectory
-    private let appliedIndex: UInt64
+    /// The time of the version clock in the snapshot.
+    private let version: UInt64
 
     /// - Returns: nil while the directory is behind the snapshot at `appliedIndex`.
-    init?(_ index: RecallIndex, appliedIndex: UInt64) {
+    init?(_ index: RecallIndex, appliedIndex: UInt64, versionOffset: UInt64 = 0) {
         let (directory, directoryIndex) = index.state.withLock { ($0.directory, $0.appliedIndex) }
         guard directoryIndex >= appliedIndex else { return nil }
         self.directory = directory
-        self.appliedIndex = appliedIndex
+        version = appliedIndex + versionOffset
     }
 
     /// Returns nil if the row has changed since the snapshot, in which case it must be read from SQLite.
     subscript(row: Int64) -> RowDirectory.Packed? {
-        guard let packed = directory.packed(row), packed.version <= appliedIndex else { return nil }
+        guard let packed = directory.packed(row), packed.version <= version else { return nil }
         return packed
     }
 }
 
 extension StoreReader {
-    var snapshotRowCache: SnapshotRowCache? { SnapshotRowCache(index, appliedIndex: appliedIndex) }
+    var snapshotRowCache: SnapshotRowCache? {
+        SnapshotRowCache(index, appliedIndex: appliedIndex, versionOffset: versionOffset)
+    }
 }

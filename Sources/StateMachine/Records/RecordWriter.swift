@@ -24,8 +24,12 @@ struct RecordWriter {
     /// The sum of `StoredRecord.removalCost` for the rows that were removed.
     private(set) var removalCost = 0
 
-    init(_ context: ApplyContext) throws(StoreError) {
+    private let recordsChanges: Bool
+
+    /// - Parameter recordsChanges: false for records that only move between shards.
+    init(_ context: ApplyContext, recordsChanges: Bool = true) throws(StoreError) {
         self.context = context
+        self.recordsChanges = recordsChanges
         totals = try RecordTotals(context.database)
     }
 
@@ -130,10 +134,10 @@ struct RecordWriter {
             case .added(let record, let replaced):
                 try context.addContent(of: record, over: replaced)
                 if let replaced { try context.removeContent(of: replaced) }
-                try context.append(Change(.recordPut, of: record))
+                if recordsChanges { try context.append(Change(.recordPut, of: record)) }
             case .removed(let record):
                 try context.removeContent(of: record)
-                try context.append(Change(.recordDeleted, of: record))
+                if recordsChanges { try context.append(Change(.recordDeleted, of: record)) }
             }
         }
         try context.update(.recordTotals, totals.values)

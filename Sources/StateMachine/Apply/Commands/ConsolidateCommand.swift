@@ -75,7 +75,7 @@ extension ApplyContext {
             return .titleTaken(title: command.title, namespace: command.namespace, ownerID: owner.id)
         }
         guard try memory(id: command.id) == nil else { return .idTaken(id: command.id) }
-        var memory = Consolidation.memory(command, of: sources.map(\.memory), version: index)
+        var memory = Consolidation.memory(command, of: sources.map(\.memory), version: version)
         if meta.hasLevel4Rules { memory.metadata = Authorship.metadata(ofSummary: memory, of: sources.map(\.memory)) }
         guard memory.metadata.utf8.count <= ApplyLimits.metadataBytesMax else {
             return .refused(.metadataTooLarge, detail: "\(memory.metadata.utf8.count)")
@@ -92,7 +92,7 @@ extension ApplyContext {
             try remove(source)
         }
         try insert(memory)
-        return .stored(id: memory.id, version: index, created: true)
+        return .stored(id: memory.id, version: version, created: true)
     }
 }
 

@@ -73,7 +73,7 @@ extension ApplyContext {
                     id: id, tier: .long, namespace: command.namespace, title: command.name,
                     content: command.name, tags: [EntityRow.tag], priority: EntityRow.priority, confidence: 1,
                     source: "api", accessCount: 0, createdAt: command.at, updatedAt: command.at, lastAccessedAt: nil,
-                    expiresAt: nil, metadata: command.metadata, version: index))
+                    expiresAt: nil, metadata: command.metadata, version: version))
         }
         for alias in command.aliases where known.insert(Array(alias.utf8)).inserted {
             try insert(.aliases, [.text(id), .text(alias), .text(command.at)])

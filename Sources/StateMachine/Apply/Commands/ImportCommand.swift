@@ -133,7 +133,7 @@ extension ApplyContext {
             return report.errors.add("\(memory.id): id already belongs to another memory")
         }
         var fresh = memory
-        fresh.version = index
+        fresh.version = version
         try removeTombstone(fresh.id)
         try insert(fresh)
         report.counts.created += 1

@@ -113,7 +113,7 @@ extension ApplyContext {
         var claim =
             place
             ?? LeaseClaim(
-                number: index, name: name, agent: callerName, ticket: ticket, ttlMilliseconds: 0, version: index)
+                number: version, name: name, agent: callerName, ticket: ticket, ttlMilliseconds: 0, version: version)
         if let ahead {
             try renew(claim, milliseconds: LeaseClaim.placeMilliseconds)
             return .refused(.leaseAwaited, detail: ahead.displayedAgent)
@@ -139,7 +139,7 @@ extension ApplyContext {
     fileprivate func renew(_ claim: LeaseClaim, milliseconds: UInt64) throws(StoreError) -> LeaseClaim {
         var renewed = claim
         renewed.ttlMilliseconds = milliseconds
-        renewed.version = index
+        renewed.version = version
         renewed.ageMilliseconds = 0
         try save(renewed)
         return renewed

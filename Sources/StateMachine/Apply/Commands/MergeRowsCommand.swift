@@ -116,7 +116,7 @@ extension ApplyContext {
         }
         if let reason = try denialReason(forImporting: memory, over: nil) { return report.refuse(memory, reason) }
         var fresh = memory
-        fresh.version = index
+        fresh.version = version
         if isFederated, try [hasTombstone(fresh.id), isArchived(fresh.id)].contains(true) {
             // Use a newer timestamp, because a peer may have a later version of the memory or may have archived it
             // later.

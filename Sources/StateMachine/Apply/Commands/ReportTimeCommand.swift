@@ -60,7 +60,7 @@ extension ApplyContext {
             guard let archived = try archivedRow(id)?.memory, try memory(id: id) == nil, try !hasTombstone(id),
                 try memory(equivalentTo: archived.namespace, archived.title) == nil
             else { continue }
-            try insert(archived.versioned(index))
+            try insert(archived.versioned(version))
             try remove(.archive, key: [.text(id)])
             try restoreLinks(of: id, at: now)
         }

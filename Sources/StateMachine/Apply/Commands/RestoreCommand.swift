@@ -35,7 +35,7 @@ extension ApplyContext {
         memory.tier = .long
         memory.expiresAt = nil
         memory.updatedAt = later(command.at, than: memory.updatedAt)
-        memory.version = index
+        memory.version = version
         try revive(memory.id)
         try insert(memory, as: .restored)
         try remove(.archive, key: [.text(memory.id)])

@@ -88,7 +88,7 @@ struct PeerMerge {
     private mutating func insert(_ incoming: Memory) throws(StoreError) {
         let claim = try database.claim(of: incoming.id)
         try unmerge(incoming.id)
-        var memory = incoming.versioned(context.index)
+        var memory = incoming.versioned(context.version)
         if let claim, claim.isNewer(than: incoming) {
             // The claim was a copy, which peers may still have. They accept only a newer row, so advance the timestamp.
             memory.updatedAt = context.later(incoming.updatedAt, than: claim.updatedAt)
@@ -202,7 +202,7 @@ struct PeerMerge {
         let sender = context.origin
         context.origin = origin ?? sender
         defer { context.origin = sender }
-        try context.write(memory.versioned(context.index), over: live)
+        try context.write(memory.versioned(context.version), over: live)
         report.changed += 1
     }
 

@@ -1,0 +1,104 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// The routes that move subtrees between the shards of a fleet.
+enum MoveRoutes {
+    static let all = [
+        Route("POST", "/fleet/v1/moves", .admin, begin, optionHeaders: .idempotency),
+        Route("GET", "/fleet/v1/moves/{number}", .admin, show),
+        Route("DELETE", "/fleet/v1/moves/{number}", .admin, abort),
+        Route("PUT", "/fleet/v1/hold", .admin, hold),
+        Route("DELETE", "/fleet/v1/hold", .admin, release),
+    ]
+    private static let defaultHold = "default"
+
+    private static func begin(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.strictFields(body: ["pattern", "buckets", "to", "dry_run"], needsBody: true)
+        let request = try MoveRequest(
+            pattern: fields.requiredText("pattern"), buckets: fields.optionalText("buckets"),
+            to: fields.requiredText("to"))
+        let subtree = try request.subtree()
+        if try fields.optionalBool("dry_run") == true {
+            let estimate = try await call.operations.estimateMove(request, call.caller)
+            var object = names(subtree, from: estimate.source, to: request.target)
+            object["dry_run"] = true
+            object["memories"] = .count(estimate.survey.memories)
+            object["records"] = .count(estimate.survey.records)
+            object["items"] = .count(estimate.survey.items)
+            object["estimated_pause_ms"] = .count(estimate.pauseMilliseconds)
+            object["problems"] = .strings(estimate.survey.problems)
+            object["warnings"] = .strings(estimate.survey.warnings)
+            return APIResponse(200, .object(object))
+        }
+        if let move = try await call.operations.beginMove(request, call.caller) {
+            return APIResponse(202, .object(document(move)))
+        }
+        var object = names(subtree, from: request.target, to: request.target)
+        object["number"] = JSONValue.null
+        object["state"] = "done"
+        (object["problems"], object["warnings"]) = (.array([]), .array([]))
+        return APIResponse(200, .object(object))
+    }
+
+    private static func show(_ call: RouteCall) async throws -> APIResponse {
+        let report = try await call.operations.move(number(call), call.caller)
+        var object = document(report.move)
+        if let phase = report.phase { object["phase"] = .string("\(phase)") }
+        if let items = report.copiedItems { object["copied_items"] = .number(items) }
+        return APIResponse(200, .object(object))
+    }
+
+    private static func abort(_ call: RouteCall) async throws -> APIResponse {
+        APIResponse(200, .object(document(try await call.operations.abortMove(number(call), call.caller))))
+    }
+
+    private static func hold(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.strictFields(body: ["ttl_seconds", "name"], needsBody: true)
+        guard let seconds = try fields.optionalUnsigned("ttl_seconds") else { throw fields.missing("ttl_seconds") }
+        let name = try fields.optionalText("name") ?? defaultHold
+        let (until, running) = try await call.operations.holdMoves(named: name, seconds: seconds, call.caller)
+        return APIResponse(
+            200,
+            [
+                "expires_at": .string(Timestamp.text(nanoseconds: until)), "name": .string(name),
+                "running_move": running.map { .number($0) } ?? .null,
+            ])
+    }
+
+    private static func release(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["name"])
+        let name = try call.query.text("name") ?? defaultHold
+        return APIResponse(200, ["released": .bool(try await call.operations.releaseHold(named: name, call.caller))])
+    }
+
+    private static func number(_ call: RouteCall) throws -> UInt64 {
+        _ = try call.strictFields()
+        guard let number = UInt64(call.parameter) else {
+            throw APIFailure.badRequest("a move is named by its number, such as /fleet/v1/moves/3")
+        }
+        return number
+    }
+
+    private static func names(_ subtree: Subtree, from source: String, to target: String) -> JSONObject {
+        JSONObject([
+            ("pattern", .string(subtree.prefix + "/**")),
+            ("buckets", .nullable(subtree.buckets.map { "\($0.lowerBound)-\($0.upperBound)" })),
+            ("from", .string(source)), ("to", .string(target)),
+        ])
+    }
+
+    private static func document(_ move: Move) -> JSONObject {
+        var object = names(move.plan.subtree, from: move.plan.source, to: move.plan.target)
+        object["number"] = .number(move.plan.number)
+        object["state"] = .string("\(move.state)")
+        object["phase"] = .nullable(move.state == .running ? "starting" : nil)
+        object["copied_items"] = JSONValue.null
+        object["problems"] = .strings(move.problems)
+        object["warnings"] = .strings(move.warnings)
+        object["started_at"] = .string(Timestamp.text(nanoseconds: move.startedNanoseconds))
+        object["ended_at"] = .nullable(move.endedNanoseconds.map { Timestamp.text(nanoseconds: $0) })
+        return object
+    }
+}

@@ -1,0 +1,293 @@
+import Logging
+
+/// Carries a fleet's moves forward. The leader of every shard runs one.
+///
+/// Each step looks at the replicated state, and does one thing for each role that the shard has in a move. Only the
+/// position in a pass is kept in memory, and a new leader begins that pass again. Every command is safe when it is late
+/// or repeated, so any number of drivers may run at once.
+public struct MoveDriver: Sendable {
+    /// What a step has done.
+    public enum Progress: Sendable {
+        /// The shard has no part in a move.
+        case idle
+        /// Another shard, or a webhook, has to act first.
+        case waiting
+        /// The next step can follow at once.
+        case advanced
+        case failed(OperationError)
+    }
+
+    /// One walk over the subtree, which makes the target's copies equal to what it has read.
+    struct Pass {
+        /// The move in the phase that the source had when the pass began.
+        var move: LocalMove
+        var startNanoseconds: Int64
+        /// How many passes this driver has completed before.
+        var earlierPasses = 0
+        var position = MoveBatch.Position()
+        var batch: MoveBatch?
+        var unsent: [MovePageCommand] = []
+        /// How many pages the target has taken, if nobody else has sent it one.
+        var pages: UInt64?
+        var sentPages = 0
+    }
+
+    /// The source freezes the subtree after a pass that sent at most this many pages, or after `passesMax` passes.
+    private static let sentPagesMax = 4
+    private static let passesMax = 3
+    /// The subtree stays frozen for at most this time, plus twice that of the pass before.
+    private static let frozenNanosecondsMin: Int64 = 15_000_000_000
+
+    private let operations: MemoryOperations
+    private let batchItemsMax: Int
+    private let pageItemsMax: Int
+    private(set) var pass: Pass?
+
+    /// - Parameter pageItemsMax: Lets tests make many pages and batches of few rows.
+    public init(_ operations: MemoryOperations, pageItemsMax: Int = MoveBatch.itemsMax) {
+        self.operations = operations
+        self.pageItemsMax = pageItemsMax
+        batchItemsMax = 2 * pageItemsMax
+    }
+
+    /// Takes steps while this node leads, until the task is cancelled.
+    public func run(isLeader: @Sendable () -> Bool) async {
+        var (driver, lastFailure) = (self, "")
+        while !Task.isCancelled {
+            var pause = Duration.milliseconds(40)
+            if operations.service.fleet() == nil || !isLeader() {
+                (driver.pass, pause) = (nil, .milliseconds(250))
+            } else {
+                switch await driver.step() {
+                case .advanced: continue
+                case .idle, .waiting: break
+                case .failed(let error):
+                    if "\(error)" != lastFailure { operations.options.logger.notice("a move is delayed: \(error)") }
+                    (lastFailure, pause) = ("\(error)", .milliseconds(200))
+                }
+            }
+            do { try await Task.sleep(for: pause) } catch { return }
+        }
+    }
+
+    /// Does the next thing as a party of a move, and the next thing as the root.
+    public mutating func step() async -> Progress {
+        var results: [Progress] = []
+        do throws(OperationError) { results.append(try await stepAsParty()) } catch { results.append(.failed(error)) }
+        do throws(OperationError) { results.append(try await stepAsRoot()) } catch { results.append(.failed(error)) }
+        return results.max { $0.urgency < $1.urgency } ?? .idle
+    }
+
+    private func read<Value: Sendable>(
+        isBrief: Bool = false, _ body: @escaping MemoryOperations.Read<Value>
+    ) async throws(OperationError) -> Value {
+        try await operations.read("move", .fleet, isBrief: isBrief, body).value
+    }
+
+    // MARK: The root
+
+    private func stepAsRoot() async throws(OperationError) -> Progress {
+        guard operations.service.fleet()?.isRoot == true else { return .idle }
+        let (move, map) = try await read(isBrief: true) { reader throws(StoreError) in
+            (try reader.runningMove(), reader.fleet?.map)
+        }
+        guard let plan = move?.plan, let map else { return .idle }
+        let source = try await operations.movePart(of: plan.source)
+        guard let source, source.move.number >= plan.number else {
+            // A restored root may have begun a move in its backup that the fleet has left behind.
+            guard map.version < plan.number else { return try await finish(plan, ["the root was restored"], []) }
+            return try await join(plan, under: map, on: plan.source, whosePartIs: source)
+        }
+        var problems: [String] = []
+        if !source.move.isSame(as: plan) {
+            problems = [Self.numberProblem(plan, on: plan.source)]
+        } else if source.move.phase == .aborted {
+            problems = source.problems
+        } else if source.move.phase != .released {
+            return .waiting
+        } else if try await !isActive(plan) {
+            return .advanced
+        }
+        return try await finish(plan, problems, source.warnings)
+    }
+
+    private func finish(
+        _ move: LocalMove, _ problems: [String], _ warnings: [String]
+    ) async throws(OperationError) -> Progress {
+        try await operations.proposeMove(.move(.finish(move: move.number, problems: problems, warnings: warnings)))
+        return .advanced
+    }
+
+    private func join(
+        _ move: LocalMove, under map: FleetMap, on shard: String, whosePartIs earlier: MovePart?
+    ) async throws(OperationError) -> Progress {
+        if let earlier, !earlier.isFinished, !earlier.isUndecided { return .waiting }
+        return try await operations.take(.join(move, map), of: move, on: shard) ? .advanced : .waiting
+    }
+
+    /// Returns whether the target of a released move has activated it, and else tells it to.
+    private func isActive(_ move: LocalMove) async throws(OperationError) -> Bool {
+        let target = try await operations.movePart(of: move.target)
+        // Nothing but the activation, or a restore from a backup, ends the phase `sealed` after a release.
+        guard let target, target.move.isSame(as: move), target.move.phase == .sealed else { return true }
+        try await operations.take(.activate, of: move, on: move.target)
+        return false
+    }
+
+    private static func numberProblem(_ move: LocalMove, on shard: String) -> String {
+        "shard '\(shard)' has seen the number \(move.number) before the root was restored; start the move again"
+    }
+
+    // MARK: The source and the target
+
+    private mutating func stepAsParty() async throws(OperationError) -> Progress {
+        let latest = operations.service.fleet()
+        if latest?.move != pass?.move { pass = nil }
+        if latest?.hasStrayRows == true {
+            try await operations.proposeMove(.moveStep(MoveStepCommand(0, .clean)))
+            return .advanced
+        }
+        guard latest?.move != nil else { return .idle }
+        let (part, fleet) = try await read(isBrief: true) { reader throws(StoreError) in
+            (try reader.movePart(), reader.fleet)
+        }
+        guard let part, let fleet, !part.isFinished else { return .idle }
+        let move = part.move
+        switch move.phase {
+        case .frozen where operations.now().nanoseconds >= part.deadlineNanoseconds:
+            let subscription = try await read { reader throws(StoreError) in
+                try reader.undeliveredSubscription(of: move)
+            }
+            let cause =
+                subscription.map { "subscription \($0) did not take its waiting events; repair or delete it" }
+                ?? "shard '\(move.target)' did not complete its copy; check that shard, or move the subtree by buckets"
+            return try await take(.abort(["writes were paused for too long, because \(cause)"]), of: move)
+        case .copying, .frozen:
+            if let pass, pass.move == move { return try await advance(pass) }
+            return try await beginPass(of: move, under: fleet.map)
+        case .staging, .sealed:
+            // Only the source knows whether the move can still be released.
+            guard let source = try await operations.movePart(of: move.source),
+                source.move.number > move.number || (source.move.number == move.number && source.move.phase == .aborted)
+            else { return .waiting }
+            return try await take(.abort(["shard '\(move.source)' has aborted the move"]), of: move)
+        case .released: return try await isActive(move) ? take(.clean, of: move) : .advanced
+        case .active, .dropping: return try await take(.clean, of: move)
+        case .aborted: return .idle
+        }
+    }
+
+    private func take(_ step: MoveStepCommand.Step, of move: LocalMove) async throws(OperationError) -> Progress {
+        try await operations.proposeMove(.moveStep(MoveStepCommand(move.number, step)))
+        return .advanced
+    }
+
+    private func freeze(_ move: LocalMove, afterPassOf nanoseconds: Int64) async throws(OperationError) -> Progress {
+        let deadline = operations.now().nanoseconds + Self.frozenNanosecondsMin + 2 * max(0, nanoseconds)
+        return try await take(.freeze(deadlineNanoseconds: deadline), of: move)
+    }
+
+    /// Looks at the target, and begins a pass if that still takes pages.
+    private mutating func beginPass(of move: LocalMove, under map: FleetMap) async throws(OperationError) -> Progress {
+        let target = try await operations.movePart(of: move.target)
+        guard let target, target.move.number >= move.number else {
+            return try await join(move, under: map, on: move.target, whosePartIs: target)
+        }
+        guard target.move.isSame(as: move) else {
+            return try await take(.abort([Self.numberProblem(move, on: move.target)]), of: move)
+        }
+        switch (target.move.phase, move.phase) {
+        case (.staging, .frozen):
+            let waiting = try await read { reader throws(StoreError) in try reader.undeliveredSubscription(of: move) }
+            if waiting != nil { return .waiting }
+        case (.staging, _):
+            // A residency rule may have been set since the root checked the move.
+            if let problem = try await operations.residencyProblem(of: move, under: map) {
+                return try await take(.abort([problem]), of: move)
+            }
+        case (.sealed, .frozen): return try await take(.release, of: move)
+        // The move was frozen after this driver read its state.
+        case (.sealed, _), (.active, _): return .waiting
+        default: return try await take(.abort(target.problems), of: move)
+        }
+        pass = Pass(move: move, startNanoseconds: operations.now().nanoseconds)
+        return .advanced
+    }
+
+    /// Sends the next page, or else compares the batch. A batch is done when a comparison shows no difference.
+    private mutating func advance(_ current: Pass) async throws(OperationError) -> Progress {
+        var next = current
+        let move = current.move
+        if let page = next.unsent.first {
+            guard try await operations.ask(move.target, MoveCommandCall(.movePage(page)), as: .fleet) else {
+                return recover(next)
+            }
+            next.unsent.removeFirst()
+            next.pages? += 1
+            next.sentPages += 1
+            pass = next
+            return .advanced
+        }
+        if next.batch == nil {
+            next.batch = try await read { [position = next.position, batchItemsMax] reader throws(StoreError) in
+                try reader.moveBatch(of: move, from: position, itemsMax: batchItemsMax)
+            }
+        }
+        pass = next.batch == nil ? nil : next
+        guard let batch = next.batch else { return .advanced }
+        guard batch.problems.isEmpty else { return try await take(.abort(batch.problems), of: move) }
+        guard let differences = try await operations.differences(from: batch, on: move.target) else {
+            pass = nil
+            return .advanced
+        }
+        guard next.pages ?? differences.pages == differences.pages else { return recover(next) }
+        next.pages = differences.pages
+        next.unsent = batch.pages(for: differences, itemsMax: pageItemsMax)
+        if next.unsent.isEmpty {
+            guard let position = batch.next else {
+                return try await end(next, with: batch, afterPages: differences.pages)
+            }
+            (next.position, next.batch) = (position, nil)
+        }
+        pass = next
+        return .advanced
+    }
+
+    /// Continues after the target has taken a page that this driver did not count, which may have undone its work. Only
+    /// the pass over the frozen subtree is a proof, so only that one has to begin again.
+    private mutating func recover(_ current: Pass) -> Progress {
+        pass = current.move.phase == .frozen ? nil : current
+        pass?.batch = nil
+        pass?.unsent = []
+        pass?.pages = nil
+        return .advanced
+    }
+
+    private mutating func end(
+        _ done: Pass, with batch: MoveBatch, afterPages pages: UInt64
+    ) async throws(OperationError) -> Progress {
+        let (move, now) = (done.move, operations.now().nanoseconds)
+        if move.phase == .frozen {
+            _ = try await operations.ask(
+                move.target, MoveCommandCall(.moveStep(batch.seal(afterPages: pages))), as: .fleet)
+            pass = nil
+        } else if done.sentPages > Self.sentPagesMax, done.earlierPasses + 1 < Self.passesMax {
+            pass = Pass(move: move, startNanoseconds: now, earlierPasses: done.earlierPasses + 1)
+        } else {
+            return try await freeze(move, afterPassOf: now - done.startNanoseconds)
+        }
+        return .advanced
+    }
+}
+
+extension MoveDriver.Progress {
+    /// Of the results of two roles, the more urgent one decides when the next step follows.
+    fileprivate var urgency: Int {
+        switch self {
+        case .idle: 0
+        case .waiting: 1
+        case .failed: 2
+        case .advanced: 3
+        }
+    }
+}

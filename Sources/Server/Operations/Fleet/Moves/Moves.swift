@@ -1,0 +1,204 @@
+// The operations by which an administrator starts, follows and aborts moves. The root serves all of them.
+
+/// Names a subtree and the shard that is to own it.
+public struct MoveRequest: Sendable {
+    public var pattern: String
+    /// A bucket or a range of buckets, such as `0-127`.
+    public var buckets: String?
+    public var target: String
+
+    public init(pattern: String, buckets: String? = nil, to target: String) {
+        self.pattern = pattern
+        self.buckets = buckets
+        self.target = target
+    }
+
+    public func subtree() throws(OperationError) -> Subtree {
+        var range: ClosedRange<UInt8>?
+        if let buckets {
+            let ends = buckets.split(separator: "-", omittingEmptySubsequences: false)
+                .map { UInt8(WrittenText.trimmed(String($0))) }
+            guard ends.count <= 2, let first = ends.first ?? nil, let last = ends.last ?? nil, first <= last else {
+                throw .invalid("buckets must be a number or an ascending range from 0 to 255, such as 0-127")
+            }
+            range = first...last
+        }
+        do throws(Subtree.Invalid) { return try Subtree(pattern: pattern, buckets: range) } catch {
+            throw .invalid(error.description)
+        }
+    }
+}
+
+/// A move, and how far it has come while it runs.
+public struct MoveReport: Sendable {
+    public var move: Move
+    /// The source's phase. It is nil unless the move is running and its source has joined and answers.
+    public var phase: LocalMove.Phase?
+    /// How many items the target has taken, including those that were sent again.
+    public var copiedItems: UInt64?
+}
+
+/// The result of a dry run.
+public struct MoveEstimate: Sendable {
+    /// The time to read, hash and compare one item, and that of the steps from the freeze to the activation.
+    private static let (itemMicroseconds, stepsMilliseconds) = (30, 100)
+
+    public var source: String
+    public var survey: MoveSurvey
+
+    /// How long writes to the subtree would pause, not counting the round trips between distant shards.
+    public var pauseMilliseconds: Int {
+        survey.items == 0 ? 0 : Self.stepsMilliseconds + survey.items * Self.itemMicroseconds / 1_000
+    }
+}
+
+extension MemoryOperations {
+    public static let holdSecondsMax = 3_600
+
+    /// Begins a move, which the shards then carry out by themselves.
+    /// - Returns: Nil if the target owns the subtree already.
+    public func beginMove(_ request: MoveRequest, _ caller: Caller) async throws(OperationError) -> Move? {
+        let (fleet, subtree) = (try await rootFleet(caller), try request.subtree())
+        if fleet.map.sources(of: subtree) != [request.target] {
+            _ = try await plan(moving: subtree, to: request.target, in: fleet)
+        }
+        let command = MoveCommand.begin(subtree, target: request.target)
+        let number = try await submitCounting(.fleet(.move(command)), caller, needs: .admin, at: now()).value
+        return number == 0 ? nil : try await recordedMove(UInt64(number), caller)
+    }
+
+    /// Returns what a move would take and find, and changes nothing.
+    public func estimateMove(_ request: MoveRequest, _ caller: Caller) async throws(OperationError) -> MoveEstimate {
+        let (fleet, subtree) = (try await rootFleet(caller), try request.subtree())
+        guard fleet.map.sources(of: subtree) != [request.target] else {
+            return MoveEstimate(source: request.target, survey: MoveSurvey())
+        }
+        let plan = try await plan(moving: subtree, to: request.target, in: fleet)
+        let survey = try await ask(plan.source, MoveSurveyCall(move: plan, map: fleet.map), as: .fleet)
+        return MoveEstimate(source: plan.source, survey: survey)
+    }
+
+    /// Returns one of the last `Move.keptMax` moves.
+    public func move(_ number: UInt64, _ caller: Caller) async throws(OperationError) -> MoveReport {
+        _ = try await rootFleet(caller)
+        var report = MoveReport(move: try await recordedMove(number, caller))
+        guard report.move.state == .running else { return report }
+        let plan = report.move.plan
+        do throws(OperationError) {
+            guard let source = try await movePart(of: plan.source), source.move.isSame(as: plan) else { return report }
+            report.phase = source.move.phase
+            report.move.warnings = source.warnings
+            report.copiedItems = try await movePart(of: plan.target).flatMap {
+                $0.move.isSame(as: plan) ? $0.items : nil
+            }
+        } catch {
+            report.move.warnings.append("the move is delayed: \(error)")
+        }
+        return report
+    }
+
+    /// Aborts a move that its source has not released. The target then removes its copies by itself.
+    public func abortMove(_ number: UInt64, _ caller: Caller) async throws(OperationError) -> Move {
+        let (fleet, move) = (try await rootFleet(caller), try await recordedMove(number, caller))
+        let plan = move.plan
+        let tooLate = OperationError(.conflict("move \(number) has handed the subtree over; move it back to undo that"))
+        if move.state == .done { throw tooLate }
+        if move.state == .aborted { return move }
+        // The source must record the abort even if it has not begun, so that it ignores a late request to begin.
+        try await take(.join(plan, fleet.map), of: plan, on: plan.source)
+        try await take(.abort(["an administrator aborted the move"]), of: plan, on: plan.source)
+        guard let source = try await movePart(of: plan.source), source.move.isSame(as: plan) else {
+            throw .unavailable("shard '\(plan.source)' is still cleaning up after an earlier move; try again")
+        }
+        guard source.move.phase == .aborted else { throw tooLate }
+        try await proposeMove(.move(.finish(move: number, problems: source.problems, warnings: source.warnings)))
+        return try await recordedMove(number, caller)
+    }
+
+    /// Ends the running move if a shard that is about to be replaced is a party of it. The other party decides how: the
+    /// move is done if the target has a sealed copy, or if the source has released it.
+    func settleMove(beforeReplacing lost: String) async throws(OperationError) {
+        let running = try await read("move", .fleet) { reader throws(StoreError) in try reader.runningMove() }.value
+        guard let plan = running?.plan, [plan.source, plan.target].contains(lost), let fleet = service.fleet() else {
+            return
+        }
+        let other = plan.source == lost ? plan.target : plan.source
+        let problems = ["shard '\(lost)' was replaced"]
+        // The other party must know the move, so that it ignores what the lost shard has sent for it.
+        try await take(.join(plan, fleet.map), of: plan, on: other)
+        for step in [MoveStepCommand.Step.activate, .abort(problems)] { try await take(step, of: plan, on: other) }
+        guard let part = try await movePart(of: other), part.move.isSame(as: plan) else {
+            throw .unavailable("shard '\(other)' is still cleaning up after an earlier move; try again")
+        }
+        let isDone = part.move.phase == .active || part.move.phase == .released
+        try await proposeMove(.move(.finish(move: plan.number, problems: isDone ? [] : problems, warnings: [])))
+    }
+
+    /// Keeps moves from beginning for a time, or renews such a hold.
+    /// - Returns: When the hold ends, and the number of a move that began before it and is still running.
+    public func holdMoves(
+        named name: String, seconds: Int, _ caller: Caller
+    ) async throws(OperationError) -> (untilNanoseconds: Int64, runningMove: UInt64?) {
+        guard (1...Self.holdSecondsMax).contains(seconds) else {
+            throw .invalid("ttl_seconds must be between 1 and \(Self.holdSecondsMax)")
+        }
+        let until = Timestamp.adding(seconds: Int64(seconds), to: now().nanoseconds)
+        _ = try await setHold(named: name, until: until, caller)
+        return (
+            until, try await readMove(caller) { reader throws(StoreError) in try reader.runningMove()?.plan.number }
+        )
+    }
+
+    /// Ends a hold, and returns whether there was one.
+    public func releaseHold(named name: String, _ caller: Caller) async throws(OperationError) -> Bool {
+        try await setHold(named: name, until: nil, caller)
+    }
+
+    private func setHold(named name: String, until: Int64?, _ caller: Caller) async throws(OperationError) -> Bool {
+        _ = try await rootFleet(caller)
+        guard (1...MoveCommand.holdNameBytesMax).contains(name.utf8.count), name.utf8.allSatisfy(ASCII.isVisible) else {
+            throw .invalid("a hold's name must have 1 to \(MoveCommand.holdNameBytesMax) visible ASCII characters")
+        }
+        let command = MoveCommand.hold(name: name, untilNanoseconds: until)
+        return try await submitCounting(.fleet(.move(command)), caller, needs: .admin, at: now()).value > 0
+    }
+
+    /// Returns the fleet's current state if this shard is its root, and else has the request forwarded.
+    private func rootFleet(_ caller: Caller) async throws(OperationError) -> FleetState {
+        try caller.authorize(.admin)
+        try requireRoot(caller)
+        guard let fleet = try await readMove(caller, { $0.fleet }) else {
+            throw OperationError(.conflict(FleetState.absenceText))
+        }
+        return fleet
+    }
+
+    private func recordedMove(_ number: UInt64, _ caller: Caller) async throws(OperationError) -> Move {
+        guard let move = try await readMove(caller, { reader throws(StoreError) in try reader.move(number) }) else {
+            throw OperationError(.notFound("there is no move \(number) among the last \(Move.keptMax) of this fleet"))
+        }
+        return move
+    }
+
+    private func plan(
+        moving subtree: Subtree, to target: String, in fleet: FleetState
+    ) async throws(OperationError) -> LocalMove {
+        let plan: LocalMove
+        do throws(MoveRefusal) {
+            plan = try fleet.plan(moving: subtree, to: target, number: fleet.map.version + 1)
+        } catch {
+            throw OperationError(.conflict(error.message))
+        }
+        try await requireResidency(on: target, under: plan.applied(to: fleet.map))
+        return plan
+    }
+
+    /// Returns why the target may not store the subtree, or nil if it may.
+    func residencyProblem(of move: LocalMove, under map: FleetMap) async throws(OperationError) -> String? {
+        do { try await requireResidency(on: move.target, under: move.applied(to: map)) } catch {
+            guard case .conflict(let problem) = error.reason else { throw error }
+            return problem
+        }
+        return nil
+    }
+}

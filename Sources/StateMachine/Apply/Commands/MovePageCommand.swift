@@ -1,0 +1,56 @@
+/// Gives the target of a move hidden copies of items, and removes copies of items that the source no longer has.
+///
+/// The target takes a page only if it has taken exactly as many as the page says. A page that is late, repeated or from
+/// a former leader therefore cannot overwrite a newer one. The outcome counts 1 if the page was taken, and else 0.
+public struct MovePageCommand: CommandDefinition {
+    static let number: UInt8 = 162
+    static let featureLevel = FeatureLevel.fleet
+
+    var move: UInt64
+    var earlierPages: UInt64
+    var counters: MoveCounters
+    var removals: [ItemKey] = []
+    var items: [MovedItem] = []
+
+    func write(to writer: inout ByteWriter) {
+        writer.varint(move)
+        writer.varint(earlierPages)
+        counters.write(to: &writer)
+        writer.bodies(removals)
+        writer.bodies(items)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        guard context.fleet?.move?.number == move, var part = try context.database.movePart(),
+            (part.move.number, part.move.phase, part.pages) == (move, .staging, earlierPages)
+        else { return .counted(0) }
+        var problems: [String] = []
+        for item in items {
+            if let problem = try context.problem(ofTaking: item), problem != problems.last {
+                problems.append(problem)
+            }
+        }
+        guard problems.isEmpty else {
+            part.abort(because: problems)
+            try context.save(part)
+            return .counted(0)
+        }
+        try context.raiseCounters(to: counters)
+        for key in removals { try context.unstage(key) }
+        for item in items { try context.stage(item) }
+        part.pages += 1
+        part.items += UInt64(items.count)
+        try context.save(part)
+        return .counted(1)
+    }
+}
+
+extension MovePageCommand {
+    init(from reader: inout ByteReader) throws(CodecError) {
+        try self.init(
+            move: reader.varint("move"), earlierPages: reader.varint("earlier pages"),
+            counters: MoveCounters(from: &reader),
+            removals: reader.bodies("removals", countMax: MoveBatch.itemsMax, as: ItemKey.self),
+            items: reader.bodies("items", countMax: MoveBatch.itemsMax, as: MovedItem.self))
+    }
+}

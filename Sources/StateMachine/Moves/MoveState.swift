@@ -1,0 +1,159 @@
+// What the root records about a move, and what each of its two parties does.
+
+/// A move as the root records it.
+public struct Move: Hashable, Sendable {
+    /// Whether the move has ended, and how. Raw values are stored.
+    public enum State: UInt8, Sendable {
+        case running = 1
+        case done = 2
+        case aborted = 3
+    }
+
+    /// The number of moves that the root remembers.
+    public static let keptMax: UInt64 = 1_000
+    /// The limit on problems, and on warnings.
+    public static let linesMax = 20
+
+    /// The move, in the phase in which its source begins.
+    public var plan: LocalMove
+    public var state = State.running
+    public var startedNanoseconds: Int64
+    public var endedNanoseconds: Int64?
+    /// Why the move was aborted.
+    public var problems: [String] = []
+    public var warnings: [String] = []
+
+    /// Shortens a list to `linesMax` lines, the last of which then says that there are more.
+    static func limited(_ lines: [String]) -> [String] {
+        lines.count <= linesMax ? lines : lines.prefix(linesMax - 1) + ["there are more than those listed"]
+    }
+}
+
+/// A shard's part in the last move that it has joined.
+public struct MovePart: Hashable, Sendable {
+    /// The limits of one step of cleaning up.
+    static let stepItemsMax = 512
+    static let stepBytesMax = 8 << 20
+
+    public var move: LocalMove
+    /// Whether nothing is left to do. `FleetState.move` is nil from then on.
+    public var isFinished = false
+    /// How many pages a target has taken, and how many items they held.
+    public var pages: UInt64 = 0
+    public var items: UInt64 = 0
+    /// When a frozen source gives up, in nanoseconds since 1970.
+    public var deadlineNanoseconds: Int64 = 0
+    public var problems: [String] = []
+    public var warnings: [String] = []
+    /// The log index at which this shard joined.
+    var firstIndex: UInt64
+    /// The last item that a source has removed.
+    var removedThrough: ItemKey?
+    /// Whether the files may hold a text that the other party has erased, or will be asked to erase.
+    var needsScrub = false
+}
+
+extension LocalMove {
+    /// Whether both describe one move, in whichever phase.
+    public func isSame(as other: LocalMove) -> Bool {
+        (number, subtree, source, target) == (other.number, other.subtree, other.source, other.target)
+    }
+
+    /// Returns the map after this move, which is `map` itself if that includes it.
+    public func applied(to map: FleetMap) -> FleetMap {
+        map.version < number ? map.moving(subtree, to: target, move: number) : map
+    }
+}
+
+extension Move: CommandBody {
+    func write(to writer: inout ByteWriter) {
+        plan.write(to: &writer)
+        writer.byte(state.rawValue)
+        writer.signed(startedNanoseconds)
+        writer.optional(endedNanoseconds) { $0.signed($1) }
+        writer.texts(problems)
+        writer.texts(warnings)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        let plan = try LocalMove(from: &reader)
+        guard let state = State(rawValue: try reader.byte("state")) else { throw reader.failure("state: unknown") }
+        try self.init(
+            plan: plan, state: state, startedNanoseconds: reader.signed("start"),
+            endedNanoseconds: reader.optionalNumber("end"), problems: reader.lines(), warnings: reader.lines())
+    }
+}
+
+extension MovePart: CommandBody {
+    /// The encoding in which shards exchange it.
+    public var bytes: [UInt8] { encoded }
+
+    public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
+
+    func write(to writer: inout ByteWriter) {
+        move.write(to: &writer)
+        writer.byte(isFinished ? 1 : 0)
+        writer.varint(pages)
+        writer.varint(items)
+        writer.signed(deadlineNanoseconds)
+        writer.texts(problems)
+        writer.texts(warnings)
+        writer.varint(firstIndex)
+        writer.optional(removedThrough) { $1.write(to: &$0) }
+        writer.byte(needsScrub ? 1 : 0)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        try self.init(
+            move: LocalMove(from: &reader), isFinished: reader.bool("finished"), pages: reader.varint("pages"),
+            items: reader.varint("items"), deadlineNanoseconds: reader.signed("deadline"), problems: reader.lines(),
+            warnings: reader.lines(), firstIndex: reader.varint("first index"), removedThrough: reader.optionalKey(),
+            needsScrub: reader.bool("needs scrub"))
+    }
+}
+
+extension ByteReader {
+    mutating func lines() throws(CodecError) -> [String] {
+        try texts("lines", countMax: Move.linesMax, bytesMax: CommandLimits.textBytesMax)
+    }
+
+    mutating func optionalKey() throws(CodecError) -> ItemKey? { try bool("key") ? try ItemKey(from: &self) : nil }
+}
+
+extension Database {
+    func movePart() throws(StoreError) -> MovePart? {
+        try row("SELECT body FROM move_part", []) { row throws(StoreError) in try MovePart(stored: row.blob(0)) }
+    }
+
+    /// - Parameter number: nil for the latest move.
+    func move(_ number: UInt64?) throws(StoreError) -> Move? {
+        let sql = "SELECT body FROM moves WHERE number = coalesce(?1, (SELECT max(number) FROM moves))"
+        return try row(sql, [number.map(Value.unsigned) ?? .null]) { row throws(StoreError) in
+            try Move(stored: row.blob(0))
+        }
+    }
+}
+
+extension ApplyContext {
+    /// Saves this shard's part together with the fleet's state, which fences and hides by it.
+    /// - Parameter map: replaces the shard's map if it is newer.
+    func save(_ part: MovePart, adopting map: FleetMap? = nil) throws(StoreError) {
+        try put(.movePart, [.integer(1), .unsigned(versionOffset), part.stored])
+        guard var state = fleet else { return }
+        state.move = part.isFinished ? nil : part.move
+        if let map, map.version > state.map.version { state.map = map }
+        if state != fleet { try save(state) }
+    }
+}
+
+extension StoreReader {
+    /// Returns this shard's part in the last move that it has joined.
+    public func movePart() throws(StoreError) -> MovePart? { fleet == nil ? nil : try database.movePart() }
+
+    /// Returns a move that the root remembers.
+    /// - Parameter number: nil for the latest move.
+    public func move(_ number: UInt64?) throws(StoreError) -> Move? { fleet == nil ? nil : try database.move(number) }
+
+    /// Returns the move that the root has begun and not finished.
+    public func runningMove() throws(StoreError) -> Move? { try move(nil).flatMap { $0.state == .running ? $0 : nil } }
+}
