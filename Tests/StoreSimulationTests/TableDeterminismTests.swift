@@ -10,6 +10,7 @@ import Testing
     private static let count = 50_000
 
     /// Returns a log whose third entry raises the feature level. The entries before it use only level 0 commands.
+    /// In its last two thirds, the store is the root of a fleet.
     private static func log(seed: UInt64) -> [CommittedCommand] {
         var workload = StoreWorkload(seed: seed)
         workload.idCount = 40
@@ -17,6 +18,7 @@ import Testing
         var entries: [CommittedCommand] = []
         for index in 1...UInt64(count) {
             let position = LogPosition(index: LogIndex(index), term: Term(1))
+            workload.includesFleet = index > count / 3
             if index == 3 {
                 let configuration = Configuration(voters: [NodeID(1)]).refining(
                     incarnations: [], featureLevel: FeatureLevel.max)
@@ -57,10 +59,15 @@ import Testing
         let kinds = Set(
             try log.filter { $0.kind == .command }.map { entry in
                 let command = try CommandCodec.decode(entry.command).command
-                let text = if case .model(let inner) = command { "\(inner)" } else { "\(command)" }
+                let text =
+                    switch command {
+                    case .model(let inner): "\(inner)"
+                    case .fleet(let inner): "\(inner)"
+                    default: "\(command)"
+                    }
                 return String(text.prefix { $0 != "(" })
             })
-        #expect(kinds.count == 59, "the log holds \(kinds.sorted())")
+        #expect(kinds.count == 66, "the log holds \(kinds.sorted())")
 
         let (_, reference) = try Self.machine()
         var outcomes: Set<String> = []

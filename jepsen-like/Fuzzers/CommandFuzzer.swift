@@ -13,6 +13,7 @@ public struct CommandFuzzer: Fuzzer {
     public init(seed: UInt64) {
         workload = StoreWorkload(seed: seed)
         workload.includesTables = true
+        workload.includesFleet = true
         workload.contentWordsMax = 8
         for _ in 0..<400 { corpus.append(workload.nextBytes()) }
     }

@@ -46,6 +46,7 @@ struct SignersCommand: AsyncParsableCommand {
             }
             if !client.json { Console.error("registered: \(response.cell("name"))") }
             print(client.json ? response.text : response.cell("public_key"))
+            response.warnOfPendingShards()
         }
     }
 
@@ -74,6 +75,7 @@ struct SignersCommand: AsyncParsableCommand {
             let response = try await client.memoryClient().document(
                 "DELETE", "\(SignersCommand.path)/\(QueryString.percentEncoded(name))")
             print(client.json ? response.text : "revoked: \(name)")
+            response.warnOfPendingShards()
         }
     }
 }
@@ -159,9 +161,7 @@ enum SigningKey {
 
     /// Signs the memory as the node will store it, with whitespace trimmed from the title, namespace and tags.
     static func signature(of request: StoreRequest, file: String, _ cluster: MemoryClient) async throws -> JSONValue {
-        guard let key = raw("PRIVATE KEY", privatePrefix, in: try KeyFile.text(file)) else {
-            throw ToolError("\(file) holds no Ed25519 private key in PEM without a passphrase")
-        }
+        let key = try privateKey(file)
         let own = hexadecimal(try Ed25519.publicKey(of: key))
         let all: [JSONValue] = try await cluster.document("GET", SignersCommand.path)["signers"]?.arrayValue ?? []
         let names: [String] = all.filter { $0.cell("public_key") == own && $0["revoked"] == false }.map {
@@ -183,7 +183,14 @@ enum SigningKey {
         return MemorySignature(signer: name, bytes: try Ed25519.sign(message, with: key)).json
     }
 
-    fileprivate static func publicKey(_ given: String) throws -> [UInt8] {
+    static func privateKey(_ file: String) throws -> [UInt8] {
+        guard let key = raw("PRIVATE KEY", privatePrefix, in: try KeyFile.text(file)) else {
+            throw ToolError("\(file) holds no Ed25519 private key in PEM without a passphrase")
+        }
+        return key
+    }
+
+    static func publicKey(_ given: String) throws -> [UInt8] {
         if let key = [UInt8](hexadecimal: given, count: Ed25519.keyBytes) { return key }
         let text = try KeyFile.text(given)
         if let key = [UInt8](hexadecimal: text, count: Ed25519.keyBytes) ?? raw("PUBLIC KEY", publicPrefix, in: text) {
@@ -195,7 +202,7 @@ enum SigningKey {
         return try Ed25519.publicKey(of: key)
     }
 
-    fileprivate static func generate(at path: String) throws {
+    static func generate(at path: String) throws {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("cannot create \(path): \(String(cString: strerror(errno)))") }
         let key: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max) }

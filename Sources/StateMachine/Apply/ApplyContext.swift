@@ -16,6 +16,7 @@ final class ApplyContext {
     var nameKeysCount: Int64 = 0
     var mayHaveClaims = false
     var mayHaveSubtreePolicies = false
+    var subtreeRules = SubtreeRules()
     /// nil until the store has the tables of feature level 3.
     var changeCounters: ChangeCounters?
     var retention = RetentionState()
@@ -28,8 +29,11 @@ final class ApplyContext {
     /// The log index of the last change to `leases`, or the applied index when this context was created.
     var lastLeaseChange: UInt64 = 0
     var models = ModelState()
+    var sites = Sites()
     var keys = KeyRing()
     var publishedKeys: PublishedKeys?
+    var savedFleet = SavedFleet()
+    var publishedFleet: PublishedFleet?
     /// No key that owns a subscription expires before this time.
     var subscriptionsCheckNanoseconds = Int64.min
     /// The last public key, signature and message that verified, cached because one write checks them several times.
@@ -62,6 +66,8 @@ final class ApplyContext {
     private var digests: [RecentDigests.Entry] = []
     /// Index of the entry being applied.
     private(set) var index: UInt64 = 0
+    /// How far the version clock is ahead of the log index; see `VersionClock.swift`.
+    var versionOffset: UInt64 = 0
     /// State machine time of the entry being applied, nanoseconds since 1970.
     var logTime: Int64 = 0
     /// The proposer's wall-clock time for the entry being applied.
@@ -86,6 +92,10 @@ final class ApplyContext {
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
         if meta.hasKeys { keys = try KeyRing(database, index: index) }
         models = try ModelState(database)
+        versionOffset = try database.versionOffset()
+        sites = try Sites(database)
+        savedFleet = try SavedFleet(database)
+        subtreeRules = try SubtreeRules(database)
         if meta.hasLevel8Rules { mayHaveClaims = try database.integer("SELECT count(*) FROM title_claims") > 0 }
         try loadChangeStreamState()
     }
@@ -146,6 +156,7 @@ final class ApplyContext {
             if level >= FeatureLevel.history, !meta.hasLevel9Rules { try addLevel9Tables() }
             if level >= FeatureLevel.records, !meta.hasLevel10Rules { try addLevel10Tables() }
             if level >= FeatureLevel.externalVectors, !meta.hasLevel11Rules { try addLevel11Tables() }
+            if level >= FeatureLevel.fleet, !meta.hasLevel12Rules { try addLevel12Tables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
@@ -196,6 +207,7 @@ final class ApplyContext {
     /// Writes the state that is updated once per transaction: the full-text index and the counters.
     func finishBatch() throws(StoreError) {
         publishedKeys?.advance(to: keys)
+        if savedFleet.index > 0 { publishedFleet?.advance(to: savedFleet) }
         try saveTextChanges()
         try meta.write(statements.updateMeta)
     }
@@ -211,7 +223,7 @@ final class ApplyContext {
             caller = nil
             auth = AuthContext()
         }
-        if envelope.credential != nil { try require(level: FeatureLevel.accessKeys) }
+        if let credential = envelope.credential { try require(level: credential.featureLevel) }
         // Authenticate before looking up stored outcomes, which a revoked key must not read.
         guard authenticate(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
@@ -221,17 +233,23 @@ final class ApplyContext {
         if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.options != nil) {
             return earlier
         }
+        let namespace = fleet == nil ? nil : try namespaces(changedBy: envelope).first
         let outcome = try outcome(of: envelope)
         let encoded = OutcomeCodec.encode(outcome)
-        if outcome.isFinal { try saveOutcome(envelope.options == nil ? idempotency : owned, outcome: encoded) }
+        if outcome.isFinal, fleet == nil || !outcome.isAbsence {
+            try saveOutcome(envelope.options == nil ? idempotency : owned, outcome: encoded, namespace: namespace)
+        }
         return encoded
     }
 
     private func outcome(of envelope: CommandEnvelope) throws(StoreError) -> Outcome {
-        try guarded(by: envelope.lease) { () throws(StoreError) in
-            if let refusal = try authorize(envelope.command) { return refusal }
-            var applier = Applier(context: self)
-            return try envelope.command.accept(&applier)
+        if let refusal = try ownershipRefusal(of: envelope) { return refusal }
+        return try guarded(by: envelope.lease) { () throws(StoreError) in
+            try unlessRegistrationIsMissed(by: envelope.command) { () throws(StoreError) in
+                if let refusal = try authorize(envelope.command) { return refusal }
+                var applier = Applier(context: self)
+                return try envelope.command.accept(&applier)
+            }
         }
     }
 

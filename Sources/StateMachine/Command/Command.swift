@@ -61,6 +61,7 @@ public enum Command: Hashable, Sendable {
     case eraseRecords(EraseRecordsCommand)
     case importRecords(ImportRecordsCommand)
     case setRecordPassages(SetRecordPassagesCommand)
+    case fleet(FleetCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Output {
         switch self {
@@ -121,12 +122,15 @@ public enum Command: Hashable, Sendable {
         case .eraseRecords(let body): try visitor.visit(body)
         case .importRecords(let body): try visitor.visit(body)
         case .setRecordPassages(let body): try visitor.visit(body)
+        case .fleet(let command): try command.accept(&visitor)
         }
     }
 
     /// The decoders of all commands. Swift cannot enumerate cases with associated values, so a test compares this list
     /// with the files in `Apply/Commands`.
-    static let decoders: [CommandDecoder] = [
+    static let decoders = clusterDecoders + FleetCommand.decoders
+
+    private static let clusterDecoders: [CommandDecoder] = [
         CommandDecoder(Command.store),
         CommandDecoder { (body: StoreBatchCommand) in .storeBatch(body.stores) },
         CommandDecoder(Command.update),

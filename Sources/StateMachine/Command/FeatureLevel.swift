@@ -25,6 +25,8 @@ public enum FeatureLevel {
     public static let records: UInt16 = 10
     /// Level 11 adds external embedding models, callers' own vectors on records, and indexing of text in batches.
     public static let externalVectors: UInt16 = 11
+    /// Level 12 adds fleets: shards that own subtrees, moves between them, and settings that hold on every shard.
+    public static let fleet: UInt16 = 12
     /// The highest level that this build supports.
-    public static let max = externalVectors
+    public static let max = fleet
 }

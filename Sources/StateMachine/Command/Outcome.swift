@@ -137,7 +137,7 @@ public struct MergedID: Hashable, Sendable {
 
 /// The reason why a command changed nothing. Raw values are part of the outcome's encoding. The type and case names are
 /// stored too, in the detail of `notExecuted`.
-public enum Refusal: UInt8, Sendable, CaseIterable {
+public enum Refusal: UInt8, Sendable, CaseIterable, Codable {
     /// The memory named by `detail` does not exist.
     case memoryMissing = 1
     case pendingMissing = 2
@@ -202,4 +202,12 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     /// A record's vectors do not fit its space. `detail` is the record's position in the command, its dimension and
     /// that of the space, separated by spaces.
     case otherDimension = 50
+    /// A policy needs to know whether the caller is registered, and the root of the fleet has not been asked.
+    case registrationUnknown = 70
+    /// The shard named by `detail` owns what the command would change.
+    case elsewhere = 60
+    /// The namespace in `detail` takes no writes, because it is about to move to another shard.
+    case frozen = 61
+    /// The command contradicts the state of the fleet. `detail` is the reason.
+    case fleetConflict = 62
 }

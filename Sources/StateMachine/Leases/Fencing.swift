@@ -57,7 +57,9 @@ extension Outcome {
     var isFinal: Bool {
         switch self {
         case .refused(.leaseAwaited, _), .refused(.tooManyLeases, _), .refused(.leaseEnded, _): false
-        case .refused(.tooManySweeps, _): false
+        case .refused(.tooManySweeps, _), .refused(.elsewhere, _), .refused(.frozen, _), .refused(.fleetConflict, _):
+            false
+        case .refused(.registrationUnknown, _): false
         default: true
         }
     }

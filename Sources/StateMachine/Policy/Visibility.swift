@@ -40,8 +40,12 @@ struct Visibility {
 struct VisibilityScope {
     var viewingNamespace: String?
     var namespaces: NamespaceSet?
+    /// Whether the store may have rows of another shard.
+    var hidesUnowned = false
 
+    /// Whether the caller sees less than an administrator does.
     var isRestricted: Bool { viewingNamespace != nil || namespaces != nil }
+    var hidesRows: Bool { isRestricted || hidesUnowned }
 }
 
 extension QueryParts {
@@ -74,6 +78,7 @@ extension QueryParts {
     mutating func requireVisible(from visibility: VisibilityScope, in columns: ScopeColumns = .memories) {
         require(columns.namespace, within: visibility.namespaces)
         if let origin = columns.origin { require(origin, within: visibility.namespaces) }
+        if visibility.hidesUnowned { require(OwnershipFunction.isServed(columns.origin ?? columns.namespace)) }
         guard let position = visibility.viewingNamespace else { return }
         let rule = Visibility(from: position)
         let scope = columns.scope
@@ -91,7 +96,7 @@ extension QueryParts {
     /// Adds conditions that the memories whose ids are in these columns are visible.
     /// - Parameter orArchived: an id without a live memory is checked against its archived row.
     mutating func requireVisible(from visibility: VisibilityScope, ids columns: [String], orArchived: Bool = false) {
-        guard visibility.isRestricted else { return }
+        guard visibility.hidesRows else { return }
         for column in columns {
             var inner = QueryParts()
             inner.require(Self.hasID(column))
@@ -117,10 +122,15 @@ extension StoreReader {
         return reader
     }
 
-    var visibilityScope: VisibilityScope { VisibilityScope(viewingNamespace: viewingNamespace, namespaces: namespaces) }
+    var visibilityScope: VisibilityScope { visibilityScope(from: viewingNamespace) }
+
+    func visibilityScope(from position: String?) -> VisibilityScope {
+        VisibilityScope(viewingNamespace: position, namespaces: namespaces, hidesUnowned: fleet?.hidesRows == true)
+    }
 
     func canSee(_ memory: Memory) -> Bool {
-        canRead(memory.namespace) && (viewingNamespace.map { Visibility(from: $0).includes(memory) } ?? true)
+        canRead(memory.namespace) && !hides(memory.namespace)
+            && (viewingNamespace.map { Visibility(from: $0).includes(memory) } ?? true)
     }
 }
 

@@ -80,6 +80,7 @@ extension StoreReader {
         if database.hasLevel9Tables { later += Table.ofLevel9.map(\.name) }
         if database.hasLevel10Tables { later += Table.ofLevel10.map(\.name) }
         if database.hasLevel11Tables { later += Table.ofLevel11.map(\.name) }
+        if database.hasLevel12Tables { later += Table.ofLevel12.map(\.name) }
         return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

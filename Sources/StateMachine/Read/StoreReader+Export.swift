@@ -213,6 +213,7 @@ extension StoreReader {
         var source = ExportSource(.subscriptions)
         source.isDescending = true
         source.columns += ", lower(hex(secret_hash))"
+        if hidingFleet != nil { source.parts.require(OwnershipFunction.isServed("namespace_filter")) }
         source.form = { (statement, _) throws(StoreError) in
             let row = Subscription(statement)
             return Self.texts([

@@ -10,6 +10,7 @@ struct RowFilter {
     /// If set, no other row of the reader's snapshot passes, so only these need to be tested.
     var possibleRows: [Int64]?
     private var visibleScopes: VisibleScopes?
+    private var served: ServedNamespaces?
     private var tier: UInt8?
     private var since: UInt64 = 0
     private var until: UInt64 = .max
@@ -29,6 +30,10 @@ struct RowFilter {
         for tag in query.tags { tagBits |= RowDirectory.tagBits(tag) }
         visibleScopes = query.asAgent.map { VisibleScopes(from: $0, directory.namespaces) }
         isSelective = tier != nil || since > 0 || until < .max || tagBits != 0 || visibleScopes != nil
+        if let fleet = query.hidingFleet {
+            served = ServedNamespaces(fleet, directory.namespaces)
+            isSelective = true
+        }
         if let ranges = NamespaceRange.intersection(Self.ranges(of: query), query.namespaces?.ranges) {
             confine(to: ranges, directory)
         }
@@ -61,6 +66,7 @@ struct RowFilter {
         if !periods.isEmpty, !periods.contains(where: { $0.contains(row.created) }) { return false }
         if let tier, tier != row.tier { return false }
         if let isListed, Int(row.namespace) >= isListed.count || !isListed[Int(row.namespace)] { return false }
+        if let served, !served.includes(row) { return false }
         return visibleScopes?.includes(row) ?? true
     }
 

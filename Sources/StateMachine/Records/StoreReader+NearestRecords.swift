@@ -17,7 +17,7 @@ extension StoreReader {
         to vector: OwnVectors, _ query: RecordQuery, at now: Int64,
         _ visit: (StoredRecord) throws(StoreError) -> Bool
     ) throws(StoreError) -> DimensionMismatch? {
-        let ranges = query.selection.ranges(within: namespaces)
+        let ranges = try visibleRanges(of: query.selection)
         func selected(_ version: Int64) throws(StoreError) -> StoredRecord? {
             try database.record(version: version, at: now).flatMap { record in
                 ranges.contains { $0.contains(record) } ? record : nil
@@ -76,7 +76,7 @@ extension StoreReader {
     /// Whether a space that this reader may see has rows with vectors.
     public func hasOwnVectors() throws(StoreError) -> Bool {
         guard database.hasLevel11Tables else { return false }
-        for range in RecordSelection(RecordSpace([]), isPrefix: true).ranges(within: namespaces) {
+        for range in try visibleRanges(of: RecordSelection(RecordSpace([]), isPrefix: true)) {
             let bounds: [Value] = [.blob(range.lower), .blob(range.upper)]
             if try !database.scan("SELECT 1 \(Self.codesInRangeSQL)", bounds, { _ in false }) { return true }
         }

@@ -24,7 +24,7 @@ extension StoreReader {
                 """, [.integer(now), .integer(version)]
             ) { statement throws(StoreError) in
                 var record = StoredRecord(statement)
-                guard ranges.contains(where: { $0.contains(record) }) else { return true }
+                guard ranges.contains(where: { $0.contains(record) }), !reader.hides(record) else { return true }
                 guard bytes < bytesMax else {
                     rest = cursor(over: ranges, after: record.version - 1, at: now)
                     return false

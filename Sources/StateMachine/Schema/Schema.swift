@@ -33,7 +33,10 @@ enum Schema {
     /// The tables of feature level 11 raise the version from 16 to 18, or from 17 to 19.
     static let level11Version: Int64 = 18
     static let level11AndWordsVersion: Int64 = 19
-    static let version = level11AndWordsVersion
+    /// The tables of feature level 12 raise the version from 18 to 20, or from 19 to 21.
+    static let level12Version: Int64 = 20
+    static let level12AndWordsVersion: Int64 = 21
+    static let version = level12AndWordsVersion
     /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
     /// more per commit.
     static let pageBytes = 4096
@@ -135,12 +138,15 @@ struct Meta: Hashable {
     var hasLevel10Rules: Bool { schemaVersion >= Schema.level10Version }
     /// Whether the apply rules of feature level 11 (`FeatureLevel.externalVectors`) are in force.
     var hasLevel11Rules: Bool { schemaVersion >= Schema.level11Version }
+    /// Whether the apply rules of feature level 12 (`FeatureLevel.fleet`) are in force.
+    var hasLevel12Rules: Bool { schemaVersion >= Schema.level12Version }
     /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
     /// cases where ai-memory v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries
     /// must still replay to the same rows.
     var hasLevel3Rules: Bool { hasChangeStream }
     /// The highest feature level whose commands can be applied with this schema.
     var featureLevel: UInt16 {
+        if hasLevel12Rules { return FeatureLevel.fleet }
         if hasLevel11Rules { return FeatureLevel.externalVectors }
         if hasLevel10Rules { return FeatureLevel.records }
         if hasLevel9Rules { return FeatureLevel.history }

@@ -69,10 +69,10 @@ struct Table: Sendable {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
         ]
-        for table in ofBaseline + ofChanges + ofLevel4 + ofKeys + ofModels + ofLevel8 + ofLevel9 + ofLevel10 + ofLevel11
-        {
-            keys[table.name] = table.key
-        }
+        let levels = [
+            ofBaseline, ofChanges, ofLevel4, ofKeys, ofModels, ofLevel8, ofLevel9, ofLevel10, ofLevel11, ofLevel12,
+        ]
+        for table in levels.joined() { keys[table.name] = table.key }
         return keys
     }()
 }

@@ -17,6 +17,8 @@ final class Database {
     private let owner: AnyObject?
     /// The predicate behind the SQL function `row_passes`.
     let rowPredicate = RowPredicate()
+    /// The state of the SQL function `ownership`.
+    let ownership = OwnershipFunction()
     /// The state of the FTS5 ranking function `word_rank`.
     let wordRank = WordRank()
     /// The state of the FTS5 function `count_phrases`.
@@ -74,7 +76,7 @@ final class Database {
         try setCheckpointsOnClose(false)
         guard rowPredicate.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
             phraseCounter.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
-            FilterFunction.register(handle) == SQLITE_OK
+            FilterFunction.register(handle) == SQLITE_OK, ownership.register(handle) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")
         }

@@ -130,6 +130,7 @@ extension MemoryStore {
     ) throws(StoreError) -> Result {
         let writer = try openWriter(doing)
         writer.context.publishedKeys = keys
+        writer.context.publishedFleet = publishedFleet
         do { return try body(writer) } catch {
             self.writer = nil
             if error.isDiskFull { try resume(after: writer) }

@@ -43,7 +43,7 @@ extension MemoryStore {
         let database = loan.reader.database
         try database.statement("BEGIN").run()
         do {
-            var reader = try StoreReader(database, index: loan.index)
+            var reader = try StoreReader(database, index: loan.index, published: publishedFleet)
             reader.loan = loan
             let result = try reader.run(until: interruption, body)
             if !loan.reader.isPinned { try database.statement("COMMIT").run() }

@@ -20,8 +20,10 @@ public final class MemoryStore: @unchecked Sendable {
     private let leaseChange: Atomic<UInt64>
     private let evicted = Mutex(Evictions())
     private let models: Mutex<ModelState>
+    private let nodeSites: Mutex<Sites>
     private let recent = Mutex(RecentDigests())
     let keys = PublishedKeys()
+    let publishedFleet = PublishedFleet()
     /// nil if no vectors are kept in memory, or if the store is single-threaded.
     let indexingJob: VectorIndexingJob?
     let vectorWarning: Mutex<String?>
@@ -66,7 +68,9 @@ public final class MemoryStore: @unchecked Sendable {
         self.time = ObservedValue(writer.context.agreedTime)
         self.leaseChange = Atomic(writer.context.lastLeaseChange)
         self.models = Mutex(writer.context.models)
+        nodeSites = Mutex(writer.context.sites)
         keys.advance(to: writer.context.keys)
+        publishedFleet.advance(to: writer.context.savedFleet)
         let applied = writer.context.meta.applied
         recent.withLock { $0.add(.init(index: applied.index, digest: applied.digest)) }
     }
@@ -150,8 +154,15 @@ public final class MemoryStore: @unchecked Sendable {
     /// The API keys, at least as recent as any row read before this call. Thread-safe.
     public func keyRing() -> KeyRing { keys.ring }
 
+    /// What this shard knows about its fleet, at least as recent as any row read before this call, or nil outside a
+    /// fleet. Thread-safe.
+    public func fleet() -> FleetState? { publishedFleet.state }
+
     /// The cluster's embedding model, as of the applied index. Thread-safe.
     public func modelState() -> ModelState { models.withLock { $0 } }
+
+    /// Where the cluster's nodes run, as of the applied index. Thread-safe.
+    public func sites() -> Sites { nodeSites.withLock { $0 } }
 
     /// Whether stored rows are still being migrated to the current feature level (`MigrateRowsCommand`). Thread-safe.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
@@ -225,6 +236,8 @@ public final class MemoryStore: @unchecked Sendable {
         }
         let modelState = context.models
         models.withLock { $0 = modelState }
+        let sites = context.sites
+        nodeSites.withLock { $0 = sites }
         appliedState.withLock { $0 = applied }
         level.withLock { $0 = featureLevel }
         let isMigrating = context.isMigrating
@@ -320,6 +333,7 @@ public final class MemoryStore: @unchecked Sendable {
         discardSnapshot(path: snapshotPath)
         writer = fresh
         keys.advance(to: fresh.context.keys)
+        publishedFleet.advance(to: fresh.context.savedFleet)
         do {
             let index = try replacedIndex(fresh, appliedBefore: old.context.meta.applied.index)
             // Switch the database and the recall index together, so that a reader gets both from the same generation.

@@ -30,6 +30,8 @@ public struct StoreWorkload: Sendable {
     /// Whether to generate all command types instead of only memory commands. It requires a feature level that supports
     /// them.
     public var includesTables = false
+    /// Whether to generate a fleet's commands too. The store then refuses writes to the subtrees that have moved away.
+    public var includesFleet = false
     /// Included in idempotency keys, so that two workloads in one run share rows but not keys.
     public let client: UInt64
 
@@ -72,6 +74,7 @@ public struct StoreWorkload: Sendable {
 
     private mutating func command() -> Command {
         if includesTables, let command = followUp.take() { return command }
+        if includesFleet, random.next(below: 15) == 0 { return .fleet(fleetCommand()) }
         if includesTables, random.next(below: 20) == 0 { return leaseCommand() }
         if includesTables, random.next(below: 20) == 0 { return recordCommand() }
         if includesTables, random.next(below: 2) == 0 { return tableCommand() }

@@ -1,6 +1,6 @@
 import Operations
 
-/// The OpenAPI descriptions of the key, signer and audit routes.
+/// The OpenAPI descriptions of the key, signer, audit and subtree rule routes.
 enum KeyDescriptions {
     private static let mode = Shape.choice(["open", "optional", "required"]).named("KeyMode")
 
@@ -13,9 +13,11 @@ enum KeyDescriptions {
         "waiting_requests?": .count,
     ]
 
-    /// The credential fields of a new key. If none of the first three is given, the node generates a secret.
+    /// The credential fields of a new key. If none of the first four is given, the node generates a secret.
     private static let credentialFields: Shape = [
-        "secret_sha256?": .text, "certificate_sha256?": .text, "certificate_name?": .text, "ttl_secs?": .count,
+        "secret_sha256?": .text, "certificate_sha256?": .text, "certificate_name?": .text,
+        "issuer_public_key?": .text.described("Ed25519, in hex. It signs tokens; `agent_id` may then end in `*`."),
+        "ttl_secs?": .count,
     ]
 
     private static let newKey = keySettings.adding(credentialFields).adding([
@@ -23,7 +25,7 @@ enum KeyDescriptions {
     ]).named("NewKey")
 
     private static let key = keySettings.adding([
-        "id": .text, "proof": .choice(["secret", "certificate", "subject"]), "created_at": .time,
+        "id": .text, "proof": .choice(["secret", "certificate", "subject", "issuer", "token"]), "created_at": .time,
         "expires_at": .time.orNull, "state": .choice(["valid", "expired", "revoked"]),
     ]).named("Key")
 
@@ -51,6 +53,10 @@ enum KeyDescriptions {
         "changes": .list(change), "count": .count, "next": .text.orNull, "forgotten_through_index": .count.orNull,
     ]
 
+    private static let rule = Shape.object([
+        "pattern": .text, "governance": AgentDescriptions.policy.orNull, "regions": .texts, "set_by": .text.orNull,
+    ]).named("SubtreeRule")
+
     static let authStatus: Shape = [
         "mode": mode, "warning": .text.orNull,
         "without_key": .list(["address": .text, "agent_id": .text.orNull, "last_at": .time, "requests": .count]),
@@ -63,21 +69,23 @@ enum KeyDescriptions {
         RouteDescription(
             "POST /cluster/v1/keys", "createKey", "Create a key; once the first key exists, authentication is required",
             body: newKey,
-            responses: [201: createdKey]),
+            responses: [201: createdKey]
+        ).changingSettings(),
         RouteDescription(
             "DELETE /cluster/v1/keys/{id}", "revokeKey", "Revoke a key",
             responses: [200: ["id": .text, "revoked": .flag]]
-        ),
+        ).changingSettings(),
         RouteDescription(
             "POST /cluster/v1/keys/{id}/rotate", "rotateKey", "Replace a key with a new one that has the same grants",
             body: credentialFields.adding(["grace_secs?": .count.described("How long the old key stays valid.")]),
             responses: [201: createdKey]
-        ).with(\.needsBody, false),
+        ).with(\.needsBody, false).changingSettings(),
         RouteDescription(
             "PUT /cluster/v1/access", "requireKeys", "Set whether callers need a key", body: ["required": .flag],
-            responses: [200: ["required": .flag]]),
+            responses: [200: ["required": .flag]]
+        ).changingSettings(),
         RouteDescription(
-            "GET /api/v2/whoami", "whoAmI", "Read the caller's own key; `id` is null if it has none",
+            "GET /api/v2/whoami", "whoAmI", "Read the caller's own key or token; `id` is null if it has none",
             responses: [200: .either(key, ["agent_id": .text.orNull, "id": .text.orNull])]),
         RouteDescription(
             "GET /api/v2/audit", "listAudit", "List audit log entries, newest first", query: auditQuery,
@@ -88,10 +96,27 @@ enum KeyDescriptions {
         RouteDescription(
             "POST /api/v2/signers", "registerSigner", "Register an agent's public key",
             body: ["public_key": .text.described("Ed25519, in hex."), "agent_id?": .text, "label?": .text],
-            responses: [201: ["name": .text, "public_key": .text]]),
+            responses: [201: ["name": .text, "public_key": .text]]
+        ).changingSettings(),
         RouteDescription("GET /api/v2/signers/{name}", "getSigner", "Read a public key", responses: [200: signer]),
         RouteDescription(
             "DELETE /api/v2/signers/{name}", "revokeSigner", "Revoke a public key",
-            responses: [200: ["name": .text, "revoked": .flag]]),
+            responses: [200: ["name": .text, "revoked": .flag]]
+        ).changingSettings(),
+        RouteDescription(
+            "GET /api/v2/subtrees", "listSubtreeRules", "List the policies and regions of subtrees",
+            responses: [200: ["subtrees": .list(rule), "count": .count]]),
+        RouteDescription(
+            "PUT /api/v2/subtrees", "setSubtreeRule",
+            "Change a subtree's rule; an omitted field stays, and null removes it",
+            body: [
+                "pattern": .text.described("`org/finance/**` or `**`."), "governance?": AgentDescriptions.policy.orNull,
+                "regions?": Shape.texts.orNull.described("The only regions in which the subtree may be stored."),
+            ], responses: [200: rule]
+        ).changingSettings(),
+        RouteDescription(
+            "DELETE /api/v2/subtrees", "removeSubtreeRule", "Remove a subtree's policy and regions",
+            query: ["pattern": .text], responses: [200: ["pattern": .text, "removed": .flag]]
+        ).changingSettings(),
     ]
 }

@@ -128,10 +128,12 @@ enum NodeDescriptions {
                 "endpoint?": .text.described("The URL of an OpenAI-compatible API that serves the model."),
                 "query_prefix?": .text, "document_prefix?": .text,
                 "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
-            ], responses: [200: modelChange, 202: modelChange]).changingSettings(),
+            ], responses: [200: modelChange, 202: modelChange]
+        ).changingSettings(),
         RouteDescription(
             "DELETE /cluster/v1/model", "clearModel", "Let each node's own settings choose its embedding model",
-            responses: [200: ["cleared": .flag]]).changingSettings(),
+            responses: [200: ["cleared": .flag]]
+        ).changingSettings(),
         RouteDescription(
             "GET /cluster/v1/model", "checkModel", "Check the embedding endpoint, and list the texts that it refused",
             responses: [200: model]),

@@ -14,6 +14,7 @@ extension MemoryOperations {
         guard Ed25519.isAcceptable(publicKey: publicKey) else {
             throw .invalid("public_key is not a valid Ed25519 public key")
         }
+        try requireRoot(caller)
         let name = label.map { "\(agent)~\($0)" } ?? agent
         return try await submitCounting(.signer(SignerCommand(name: name, publicKey: publicKey)), caller, at: now())
             .with(name)
@@ -22,7 +23,8 @@ extension MemoryOperations {
     /// Revokes a signer, so that new signatures from it are rejected. Signatures that were already verified remain
     /// valid.
     public func revokeSigner(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
-        try await submitCounting(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
+        try requireRoot(caller)
+        return try await submitCounting(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
     }
 
     /// Looks up a signer by name. Any reader may do this, in order to verify a signature found on a memory.

@@ -20,6 +20,7 @@ extension MemoryOperations {
         _ requested: ExternalModel, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
+        try requireRoot(caller)
         var model = try Self.validated(requested)
         try await requireLevel(FeatureLevel.externalVectors, for: "an external model", caller)
         guard let environment = options.embeddingEnvironment else {

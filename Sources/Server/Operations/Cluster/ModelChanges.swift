@@ -25,6 +25,7 @@ extension MemoryOperations {
         _ name: String, isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
+        try requireRoot(caller)
         guard try await hasLevel(FeatureLevel.embeddingModels, caller) else {
             let reason =
                 "choosing a model needs feature level \(FeatureLevel.embeddingModels), which not all members have yet"
@@ -52,6 +53,7 @@ extension MemoryOperations {
     /// - Returns: Whether a model was chosen.
     public func clearModel(_ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try caller.authorize(.admin)
+        try requireRoot(caller)
         try await requireLevel(FeatureLevel.externalVectors, for: "clearing the model", caller)
         let found = try await submitCounting(.model(.choice(.clear)), caller, needs: .admin, at: now())
         return found.with(found.value > 0)

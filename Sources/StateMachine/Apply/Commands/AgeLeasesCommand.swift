@@ -40,7 +40,9 @@ public struct AgeLeasesCommand: CommandDefinition {
         var ended = 0
         for report in reports {
             let found = try context.database.leaseClaims("WHERE number = ?1", [.unsigned(report.number)])
-            guard var claim = found.first, claim.version == report.version else { continue }
+            guard var claim = found.first, claim.version == report.version, context.mayChange(claim.name) else {
+                continue
+            }
             if report.ageMilliseconds >= claim.ttlMilliseconds {
                 try context.remove(claim)
                 ended += 1

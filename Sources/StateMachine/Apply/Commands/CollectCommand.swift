@@ -41,7 +41,7 @@ extension ApplyContext {
         // Use only the index order. Thousands of rows may share one expiry, and only those being removed should be
         // read.
         let expired = try rows(
-            "SELECT row FROM memories WHERE expires_at < ?1 ORDER BY expires_at, row LIMIT ?2",
+            "SELECT row FROM memories WHERE expires_at < ?1\(ownershipCondition()) ORDER BY expires_at, row LIMIT ?2",
             [.text(command.at), .count(command.countMax)]
         ) { $0.int64(0) }
         for (count, number) in expired.enumerated() {

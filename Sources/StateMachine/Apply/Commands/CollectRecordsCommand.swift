@@ -18,7 +18,10 @@ public struct CollectRecordsCommand: CommandDefinition {
         let before = try remaining()
         var writer = try RecordWriter(context)
         try writer.continueSweep()
-        if includesExpired, context.isPlausible(cutoff: Timestamp.text(nanoseconds: context.entryTime)) {
+        // Expired records are absent already, so their removal can wait for the end of a move.
+        if includesExpired, context.fleet?.isMoving != true,
+            context.isPlausible(cutoff: Timestamp.text(nanoseconds: context.entryTime))
+        {
             try writer.removeExpired()
         }
         try writer.finish()
@@ -61,7 +64,7 @@ extension StoreReader {
         guard database.hasLevel10Tables else { return false }
         return try database.row(
             "SELECT 1 FROM record_sweeps UNION ALL SELECT 1 FROM records WHERE expires_at <= ?1",
-            [.integer(now ?? .min)]
+            [.integer(fleet?.isMoving == true ? .min : now ?? .min)]
         ) { _ in true } ?? false
     }
 }

@@ -59,7 +59,12 @@ extension ApplyContext {
                 targets.append(number)
             }
         }
-        var cursor = removalCursor
+        for number in targets where fleet?.move?.phase == .frozen {
+            guard let namespace = try memory(row: number)?.memory.namespace, !mayChange(namespace) else { continue }
+            return .refused(.frozen, detail: namespace)
+        }
+        // Later steps compare `firstIndex` with versions.
+        var cursor = options.step?.cursor ?? RemovalCursor(firstIndex: version)
         for (count, number) in targets.enumerated() where !options.isDryRun {
             if isStepFull { return .unfinished(count: count, cursor) }
             guard let row = try memory(row: number) else { continue }
@@ -121,7 +126,7 @@ extension ApplyContext {
             }
         }
         values.append(.count(laterRowsMax ?? -1))
-        let filter = conditions.joined(separator: " AND ")
+        let filter = conditions.joined(separator: " AND ") + ownershipCondition(orFrozen: true)
         return try rows("SELECT row FROM \(table) WHERE \(filter) ORDER BY row LIMIT ?\(values.count)", values) {
             $0.int64(0)
         }

@@ -17,6 +17,13 @@ public enum KeyCommand: CommandDefinition {
     case revoke(KeyID)
     case require(Bool)
 
+    var requiredLevel: UInt16 {
+        switch self {
+        case .create(let key, _), .rotate(_, let key, _): key.kind == .issuer ? FeatureLevel.fleet : Self.featureLevel
+        case .revoke, .require: Self.featureLevel
+        }
+    }
+
     func write(to writer: inout ByteWriter) {
         switch self {
         case .create(let key, let isGradual):
@@ -76,6 +83,7 @@ extension ApplyContext {
             if old.isRevoked, !isDuplicate(key) { return conflict("key \(id) is revoked") }
             if let outcome = try add(key) { return outcome }
             try moveSubscriptions(from: id, to: key.id)
+            try noteSetting(.rotation, key: Setting.key(of: id, key.id))
             try retire(old, at: end)
         case .revoke(let id):
             guard let key = keys.permits[id]?.key else { return .notFound }
@@ -109,9 +117,9 @@ extension ApplyContext {
     private func add(_ key: AccessKey) throws(StoreError) -> Outcome? {
         if isDuplicate(key) { return .counted(0) }
         if let known = keys.permits[key.id]?.key {
-            // A certificate can be registered again with other permissions. An expired or revoked secret cannot,
-            // because it may have leaked.
-            guard known.kind != .secret, !known.isActive(at: entryTime) else {
+            // A certificate can be registered again with other permissions. An expired or revoked secret or issuer
+            // cannot, because it may have leaked.
+            guard known.kind != .secret, known.kind != .issuer, !known.isActive(at: entryTime) else {
                 return conflict("key \(key.id) exists already")
             }
         } else if keys.permits.count >= KeyCommand.keysMax {
@@ -120,6 +128,7 @@ extension ApplyContext {
             }
             try remove(.accessKeys, key: [.integer(ended.id.number)])
             keys.permits[ended.id] = nil
+            try noteSetting(.key, key: Setting.key(of: ended.id))
         }
         try save(key, as: "created")
         return nil
@@ -140,12 +149,25 @@ extension ApplyContext {
         keys.index = index
         subscriptionsCheckNanoseconds = .min
         try record(.key, id: key.id.description, other: key.agentID, detail: event)
+        try noteSetting(.key, key: Setting.key(of: key.id))
     }
 
-    private func setKeyMode(_ mode: KeyRing.Mode) throws(StoreError) {
+    /// Takes a key as the root of the fleet has it, or removes one that the root lacks.
+    func adopt(_ key: AccessKey?, as id: KeyID) throws(StoreError) {
+        let known = keys.permits[id]?.key
+        guard key != known else { return }
+        if let key { return try save(key, as: key.isRevoked ? "revoked" : known == nil ? "created" : "replaced") }
+        try remove(.accessKeys, key: [.integer(id.number)])
+        keys.permits[id] = nil
+        keys.index = index
+        subscriptionsCheckNanoseconds = .min
+    }
+
+    func setKeyMode(_ mode: KeyRing.Mode) throws(StoreError) {
         try put(.keyMode, [.integer(1), .integer(mode.rawValue)])
         keys.mode = mode
         keys.index = index
         try record(.key, id: "all", detail: mode == .required ? "required" : "optional")
+        try noteSetting(.keyMode)
     }
 }

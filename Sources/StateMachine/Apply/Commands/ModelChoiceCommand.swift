@@ -37,6 +37,7 @@ public enum ModelChoiceCommand: CommandDefinition {
             guard context.models.current != nil || context.models.next != nil else { return .counted(0) }
             (context.models.current, context.models.next) = (nil, nil)
             try context.writeModelChoice()
+            try context.noteSetting(.model)
             return .counted(1)
         }
     }

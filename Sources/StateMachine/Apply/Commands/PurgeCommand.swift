@@ -32,7 +32,8 @@ extension ApplyContext {
     func purge(_ command: PurgeCommand) throws(StoreError) -> Outcome {
         if let before = command.archivedBefore, !isPlausible(cutoff: before) { return .counted(0) }
         var values: [Value] = [.integer(Int64(command.countMax ?? laterRowsMax ?? -1))]
-        var filter = "WHERE 1"
+        // Housekeeping comes back for frozen rows, whereas a caller must not be told that all are gone.
+        var filter = "WHERE 1" + ownershipCondition(orFrozen: command.countMax == nil)
         if let before = command.archivedBefore {
             filter += " AND archived_at < ?2"
             values.append(.text(before))
@@ -73,6 +74,7 @@ extension ApplyContext {
             }
             ids.append(id)
         }
+        if fleet?.move?.phase == .frozen, let refusal = try refusal(ofProtected: ids) { return refusal }
         var purged: [String] = []
         for id in ids where !options.isDryRun && !isStepFull {
             cursor.id = id

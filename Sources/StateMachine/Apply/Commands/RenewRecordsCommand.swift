@@ -22,7 +22,7 @@ public struct RenewRecordsCommand: CommandDefinition {
         var count = 0
         for version in versions {
             guard let record = try context.database.record(version: version, at: context.entryTime),
-                let ttl = record.ttlNanoseconds
+                let ttl = record.ttlNanoseconds, context.mayChange(record.space.namespace)
             else { continue }
             let expiry = StoredRecord.expiry(of: ttl, from: context.entryTime)
             guard expiry > record.expiresNanoseconds ?? .max else { continue }

@@ -49,6 +49,10 @@ public struct SignerCommand: CommandDefinition {
                         "signers are limited to \(Self.signersMax), and to \(Self.signersPerAgentMax) labels an agent")
             }
         }
+        if context.fleet?.isRoot == false {
+            return .refused(.keyConflict, detail: "only the root shard changes signers; register it, and import again")
+        }
+        try context.noteSetting(.signer, key: Array(name.utf8))
         try context.put(.signers, [.text(name), .blob(key), .integer(publicKey == nil ? 1 : 0)])
         try context.record(.signer, id: name, other: agent, detail: publicKey == nil ? "revoked" : "created")
         return .counted(1)
@@ -60,7 +64,9 @@ public struct Signer: Hashable, Sendable {
     public var name: String
     public var publicKey: [UInt8]
     public var isRevoked: Bool
+}
 
+extension Signer {
     init(_ statement: Statement) {
         name = statement.text(0)
         publicKey = statement.blob(1)

@@ -47,7 +47,7 @@ extension ApplyContext {
             nanoseconds: Timestamp.adding(seconds: max(0, command.midStepSeconds), to: command.atNanoseconds))
         var count = 0
         for id in command.ids {
-            guard let before = try touchable(id: id) else { continue }
+            guard let before = try touchable(id: id), try mayChange(memoryWithID: id) else { continue }
             func touched(mayPromote: Bool) -> (row: TouchedColumns, promotedOrRaised: Bool) {
                 TouchRule.touched(
                     before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,

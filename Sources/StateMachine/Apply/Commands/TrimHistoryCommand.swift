@@ -10,5 +10,8 @@ public struct TrimHistoryCommand: CommandDefinition {
     init(from reader: inout ByteReader) {}
 
     /// - Returns: the number of changes, texts and requests that were removed. More may remain unless it is 0.
-    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { .counted(try context.trimExpiredHistory()) }
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        // History moves with its subtree, so it stays as it is while a move has frozen or hidden rows.
+        .counted(context.fleet?.isMoving == true ? 0 : try context.trimExpiredHistory())
+    }
 }

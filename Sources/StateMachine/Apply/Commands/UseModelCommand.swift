@@ -17,6 +17,7 @@ public struct UseModelCommand: CommandDefinition {
         let isCurrent = context.models.current?.hasSameBytes(as: model) == true
         context.models.next = isCurrent ? nil : model
         try context.writeModelChoice()
+        try context.noteSetting(.model)
         return .counted(isCurrent ? 0 : 1)
     }
 }

@@ -1,0 +1,44 @@
+/// Makes this cluster a shard: the root of a new fleet, with all its data, or an empty shard of an existing one.
+///
+/// A shard that the root has not listed yet serves nothing, and may enter again. Joining can thus be repeated after a
+/// crash at any point.
+public struct EnterFleetCommand: CommandDefinition {
+    static let number: UInt8 = 150
+    static let featureLevel = FeatureLevel.fleet
+
+    /// The tables that a new shard must have no rows in, and what users call their rows.
+    private static let contents: KeyValuePairs<String, String> = [
+        "memories": "memories", "archive": "archived memories", "records": "records", "pending": "approval requests",
+        "subscriptions": "subscriptions", "leases": "leases", "registers": "registers",
+    ]
+
+    public var state: FleetState
+    public init(_ state: FleetState) { self.state = state }
+
+    func write(to writer: inout ByteWriter) { state.write(to: &writer) }
+    init(from reader: inout ByteReader) throws(CodecError) { state = try FleetState(from: &reader) }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        guard context.mayManageKeys else { return .refused(.notAdmitted, detail: "") }
+        guard !context.isMigrating else { return .refused(.migrating, detail: "") }
+        if let problem = try problem(in: context) { return .refused(.fleetConflict, detail: problem) }
+        var entered = state
+        entered.adoptedPages = context.fleet.map { $0.adoptedPages + 1 } ?? 0
+        try context.write(entered)
+        return .counted(1)
+    }
+
+    private func problem(in context: ApplyContext) throws(StoreError) -> String? {
+        if let fleet = context.fleet, fleet.ownShard != nil {
+            let which = fleet.id == state.id ? "this" : state.isRoot ? "a" : "another"
+            return "the cluster is already shard '\(fleet.shardName)' of \(which) fleet"
+        }
+        guard !state.isRoot else { return nil }
+        for (table, rows) in Self.contents
+        where try context.database.integer("SELECT EXISTS (SELECT 1 FROM \(table))") == 1 {
+            return "the cluster has \(rows), and only an empty one can join a fleet; "
+                + "add a new cluster, and import this one's export into the fleet"
+        }
+        return nil
+    }
+}

@@ -1,0 +1,37 @@
+/// The replicated tables of feature level 12, and the migration that creates them.
+extension Table {
+    /// One row in a fleet, and none outside. `body` is an encoded `FleetState`.
+    static let fleet = Table(90, "fleet", key: ["one"], ["changed_index", "body"])
+    /// On the root, the names of the settings that changed last (`FleetSettings.swift`).
+    static let settingChanges = Table(91, "setting_changes", key: ["version"], ["kind", "key"])
+    /// `body` is an encoded `SubtreeRule`.
+    static let subtreeRules = Table(105, "subtree_rules", key: ["prefix"], ["body"])
+
+    static let ofLevel12: [Table] =
+        ofMoves + [
+            sites,
+            fleet, settingChanges, subtreeRules,
+        ]
+
+    static let level12Definitions: [String] =
+        moveDefinitions + [
+            sitesDefinition,
+            "CREATE TABLE subtree_rules (prefix TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID",
+            "CREATE TABLE setting_changes (version INTEGER PRIMARY KEY, kind INTEGER NOT NULL, key BLOB NOT NULL)",
+            """
+            CREATE TABLE fleet (
+                one INTEGER PRIMARY KEY CHECK (one = 1), changed_index INTEGER NOT NULL, body BLOB NOT NULL)
+            """,
+        ]
+}
+
+extension ApplyContext {
+    func addLevel12Tables() throws(StoreError) {
+        for definition in Table.level12Definitions { try database.execute(definition) }
+        try setSchemaVersion(meta.hasWordIndex ? Schema.level12AndWordsVersion : Schema.level12Version)
+    }
+}
+
+extension Database {
+    var hasLevel12Tables: Bool { schemaVersion >= Schema.level12Version }
+}
