@@ -47,6 +47,15 @@ extension ProcessFixture {
                 fails 'invalid API key' mneme list --api-key $key
                 mneme keys whoami --api-key $next | grep 'write in ops'
                 mneme keys revoke $next
+                issuer=$(mneme keys create --issuer issuer.pem --generate --agent 'ai:*' --may write --in 'agents/**')
+                token=$(mneme keys token --issuer issuer.pem --agent ai:scout --may write --in agents/scout)
+                mneme store -n agents/scout -T t -c c --api-key $token
+                mneme keys whoami --api-key $token | grep "$issuer *ai:scout *token"
+                mneme subtrees set 'agents/**' --policy '{"write":"registered"}'
+                fails 'not a registered agent' mneme store -n agents/scout -T u -c c --api-key $token
+                mneme subtrees list | grep registered
+                mneme subtrees remove 'agents/**'
+                if grep -rqaF -e ${token##*.} n1 n2 *.log; then exit 1; fi
                 for op in fill-memory get-memory; do
                     mneme load --op $op --keys 2 --clients 1 --seconds 1 > load
                     grep '"errors":0' load

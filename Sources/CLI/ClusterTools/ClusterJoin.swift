@@ -94,9 +94,10 @@ public struct ClusterJoin: Sendable {
     ///   - previousAddress: The address that the directory records for `old`. Every cluster has a node 1, so without
     ///     this check a mistyped endpoint would replace a healthy voter of another cluster.
     ///   - evidence: Further information from the directory, used to check that the right cluster responded.
+    ///   - region: The region of the new node.
     public func rejoin(
         replacing old: UInt64?, at address: String, in cluster: String? = nil, previousAddress: String? = nil,
-        evidence: ClusterEvidence? = nil
+        evidence: ClusterEvidence? = nil, region: String? = nil
     ) async throws(ToolError) -> JoinResult {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
@@ -134,9 +135,9 @@ public struct ClusterJoin: Sendable {
             )
         }
         switch known.member(old)?.role {
-        case "voter": return try await join(NewMember(address: address, replaces: old))
-        case nil: return try await join(NewMember(address: address))
-        default: return try await join(NewMember(address: address), removing: [old])
+        case "voter": return try await join(NewMember(address: address, replaces: old).located(in: region))
+        case nil: return try await join(NewMember(address: address).located(in: region))
+        default: return try await join(NewMember(address: address).located(in: region), removing: [old])
         }
     }
 }

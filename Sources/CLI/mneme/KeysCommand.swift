@@ -17,23 +17,16 @@ struct KeysCommand: AsyncParsableCommand {
             a certificate) with the admin role for all namespaces, such an admin key is created too and saved in \
             ~/.config/mneme.
             """,
-        subcommands: [Create.self, List.self, Rotate.self, Revoke.self, Require.self, WhoAmI.self])
+        subcommands: [Create.self, List.self, Rotate.self, Revoke.self, Require.self, TokenCommand.self, WhoAmI.self])
 
     static let path = "/cluster/v1/keys"
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Create a key and print its secret once.")
 
-        @Option(help: "The agent that the key acts as.")
+        @Option(help: "The agent that the key acts as. For an issuer it may end in *, as in 'ai:worker-*'.")
         var agent: String
-        @Option(help: "Comma-separated roles: read, write, approve, admin, notify, sync, monitor, audit.")
-        var may: [String]
-        @Option(
-            name: .customLong("in"), help: "NAME for one namespace, or 'NAME/**' to include those below it; repeatable."
-        )
-        var patterns = ["**"]
-        @Option(help: ArgumentHelp("Additional roles in other namespaces; repeatable.", valueName: "roles:pattern"))
-        var also: [String] = []
+        @OptionGroup var permissions: GrantArguments
         @Option(help: "Request rate limit, per node.")
         var requestsPerSecond: UInt32?
         @Option(help: "Bandwidth limit for requests and responses together, per node.")
@@ -46,29 +39,14 @@ struct KeysCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            func grant(_ roles: [String], _ pattern: String) -> JSONValue {
-                ["may": .array(roles.map(JSONValue.string)), "in": .string(pattern)]
-            }
-            var grants = patterns.map { grant(may.flatMap(\.commaParts), $0) }
-            // These are valid namespace names, so the key would be created but would not grant what the user meant.
-            if let pattern = patterns.first(where: { $0 == "*" || $0.contains(",") }) {
-                throw ValidationError(
-                    "--in '\(pattern)' means one namespace with exactly that name: write '**' for all, or repeat --in")
-            }
-            for text in also {
-                let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
-                guard parts.count == 2 else {
-                    throw ValidationError("--also '\(text)' must have the form 'read:shared/**'")
-                }
-                grants.append(grant(parts[0].commaParts, parts[1]))
-            }
             var body = JSONObject()
             body["agent_id"] = .string(agent)
-            body["grants"] = .array(grants)
+            body["grants"] = .array(try permissions.grants())
             body["gradually"] = .bool(gradually)
             body["requests_per_second"] = requestsPerSecond.map { .integer(Int64($0)) }
             body["bytes_per_second"] = bytesPerSecond.map { .integer(Int64($0)) }
             body["waiting_requests"] = waitingRequests.map { .integer(Int64($0)) }
+            try proof.generateIssuer()
             do { try await proof.make(at: KeysCommand.path, body, client) } catch let error as ClientError {
                 guard case .refused(_, 409, let text) = error, text == KeyCommand.firstKeyText else { throw error }
                 try await FirstAdministrator.make(isGradual: gradually, client)
@@ -91,6 +69,7 @@ struct KeysCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
+            try proof.generateIssuer()
             try await proof.make(
                 at: KeysCommand.path(of: id) + "/rotate", JSONObject([("grace_secs", .integer(grace ?? 0))]), client)
         }
@@ -106,6 +85,7 @@ struct KeysCommand: AsyncParsableCommand {
         func run() async throws {
             let response = try await client.client().document("DELETE", KeysCommand.path(of: id))
             print(client.json ? response.text : "revoked: \(response.cell("id"))")
+            response.warnOfPendingShards()
         }
     }
 
@@ -136,6 +116,7 @@ struct KeysCommand: AsyncParsableCommand {
             let response = try await client.client().document(
                 "PUT", "/cluster/v1/access", body: JSONObject([("required", .bool(!off))]))
             print(client.json ? response.text : "keys are \(off ? "optional" : "required")")
+            response.warnOfPendingShards()
         }
     }
 
@@ -179,6 +160,38 @@ struct KeysCommand: AsyncParsableCommand {
     }
 }
 
+/// The options that set the grants of a key or token.
+struct GrantArguments: ParsableArguments {
+    @Option(help: "Comma-separated roles: read, write, approve, admin, notify, sync, monitor, audit.")
+    var may: [String]
+    @Option(
+        name: .customLong("in"), help: "NAME for one namespace, or 'NAME/**' to include those below it; repeatable."
+    )
+    var patterns = ["**"]
+    @Option(help: ArgumentHelp("Additional roles in other namespaces; repeatable.", valueName: "roles:pattern"))
+    var also: [String] = []
+
+    func grants() throws -> [JSONValue] {
+        func grant(_ roles: [String], _ pattern: String) -> JSONValue {
+            ["may": .array(roles.map(JSONValue.string)), "in": .string(pattern)]
+        }
+        var grants = patterns.map { grant(may.flatMap(\.commaParts), $0) }
+        // These are valid namespace names, so the key would be created but would not grant what the user meant.
+        if let pattern = patterns.first(where: { $0 == "*" || $0.contains(",") }) {
+            throw ValidationError(
+                "--in '\(pattern)' means one namespace with exactly that name: write '**' for all, or repeat --in")
+        }
+        for text in also {
+            let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
+            guard parts.count == 2 else {
+                throw ValidationError("--also '\(text)' must have the form 'read:shared/**'")
+            }
+            grants.append(grant(parts[0].commaParts, parts[1]))
+        }
+        return grants
+    }
+}
+
 /// The options that set a new key's credential and expiry.
 struct CredentialArguments: ParsableArguments {
     @Option(help: "Lifetime of the key, such as 12h or 90d.", transform: TimeSpan.seconds)
@@ -193,6 +206,23 @@ struct CredentialArguments: ParsableArguments {
             """
     )
     var certificateName: String?
+    @Option(
+        help: ArgumentHelp(
+            "Accept tokens signed with this Ed25519 key (PEM), instead of a secret. Only its public part is sent.",
+            valueName: "file"))
+    var issuer: String?
+    @Flag(help: "Create the file of --issuer with a new private key.")
+    var generate = false
+
+    func validate() throws {
+        if generate, issuer == nil { throw ValidationError("--generate needs --issuer FILE") }
+    }
+
+    fileprivate func generateIssuer() throws {
+        guard generate, let issuer else { return }
+        try SigningKey.generate(at: issuer)
+        Console.error("the issuer's private key is in \(issuer); to repeat this command, leave out --generate")
+    }
 
     /// Creates the key. Only the secret goes to standard output, so that a shell can capture it.
     fileprivate func make(at target: String, _ fields: JSONObject, _ client: ClientArguments) async throws {
@@ -200,9 +230,10 @@ struct CredentialArguments: ParsableArguments {
         var secret = String?.none
         body["ttl_secs"] = expiresIn.map(JSONValue.integer)
         body["certificate_name"] = certificateName.map(JSONValue.string)
+        body["issuer_public_key"] = try issuer.map { .string(hexadecimal(try SigningKey.publicKey($0))) }
         if let certificate {
             body["certificate_sha256"] = .string(hexadecimal(try Self.fingerprint(certificate)))
-        } else if certificateName == nil {
+        } else if certificateName == nil, issuer == nil {
             let made = Credentials.generateSecret()
             (secret, body["secret_sha256"]) = (made, .string(hexadecimal(SHA256Digest.of(Array(made.utf8)))))
         }
@@ -210,6 +241,7 @@ struct CredentialArguments: ParsableArguments {
         do { key = try await client.client().document("POST", target, body: body) } catch let error as ClientError {
             key = try await Self.recovered(secret, after: error, client)
         }
+        key.warnOfPendingShards()
         // The key is already valid, and may be the only one that can create others, so its secret must not be lost.
         defer {
             if let secret, Console.outputFailure != nil {
@@ -225,6 +257,7 @@ struct CredentialArguments: ParsableArguments {
         if key["mode"] == "optional" {
             Console.error("callers without a key are still accepted until you run 'mneme keys require'")
         }
+        if issuer != nil { print(key.cell("id")) }
         guard let secret else { return }
         Console.error("its secret is shown only now; clients read it from MNEME_API_KEY")
         print(secret)

@@ -63,11 +63,13 @@ struct AddMemberCommand: AsyncParsableCommand {
     var priority: UInt8?
     @Flag(name: .long, help: "Keep the node a learner until it is promoted.")
     var learner = false
+    @Option(name: .long, help: "The new node's --region. Needed if a subtree is bound to regions.")
+    var region: String?
     @OptionGroup var change: ChangeArguments
 
     func run() async throws {
         let response = try await change.client.client().addMember(
-            NewMember(id: nodeID, address: address, priority: priority, isLearner: learner),
+            NewMember(id: nodeID, address: address, priority: priority, isLearner: learner).located(in: region),
             waitMilliseconds: change.waitMilliseconds)
         try change.report(response, "node \(response.ids.first.map { "\($0)" } ?? "?") at \(address) is added")
     }
@@ -137,11 +139,13 @@ struct ReplaceMemberCommand: AsyncParsableCommand {
     var address: String
     @Option(name: .long, help: "Leader priority, 0 to 255. (default: 100)")
     var priority: UInt8?
+    @Option(name: .long, help: "The new node's --region. Needed if a subtree is bound to regions.")
+    var region: String?
     @OptionGroup var change: ChangeArguments
 
     func run() async throws {
         let response = try await change.client.client().addMember(
-            NewMember(address: address, priority: priority, replaces: nodeID),
+            NewMember(address: address, priority: priority, replaces: nodeID).located(in: region),
             waitMilliseconds: change.waitMilliseconds)
         let new = response.ids.first.map { "\($0)" } ?? "?"
         try change.report(response, "node \(new) at \(address) replaces node \(nodeID)")

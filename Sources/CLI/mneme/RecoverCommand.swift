@@ -28,6 +28,8 @@ struct RecoverCommand: AsyncParsableCommand {
     var replaces: UInt64?
     @Option(help: "HOST:PORT of the node's Raft listener. (default: its previous address)")
     var advertise: String?
+    @Option(help: "The node's --region. Needed if a subtree is bound to regions.")
+    var region: String?
     @Option(help: ArgumentHelp("Bytes of one log segment.", visibility: .hidden))
     var segmentBytes = 64 << 20
 
@@ -50,7 +52,7 @@ struct RecoverCommand: AsyncParsableCommand {
             let ticket = try await ClusterJoin(endpoints: endpoints).rejoin(
                 replacing: replaces ?? found?.nodeID, at: address, in: found?.clusterName,
                 previousAddress: replaces == nil ? found?.address?.description : nil,
-                evidence: replaces == nil ? traces : nil)
+                evidence: replaces == nil ? traces : nil, region: region)
             let flags = ServeFlags(dataDirectory: directory, host: "127.0.0.1", port: 0)
             let bootstrap = try flags.joined(
                 nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,

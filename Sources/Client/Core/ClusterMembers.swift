@@ -108,6 +108,8 @@ public struct NewMember: Hashable, Sendable {
     public var isLearner: Bool
     /// The id of a voter to remove when this member becomes a voter.
     public var replaces: UInt64?
+    /// The member's region, which a cluster needs to know if it stores a subtree that is bound to regions.
+    public var region: String?
     public init(
         id: UInt64? = nil, address: String, priority: UInt8? = nil, isLearner: Bool = false, replaces: UInt64? = nil
     ) {
@@ -118,12 +120,20 @@ public struct NewMember: Hashable, Sendable {
         self.replaces = replaces
     }
 
+    /// Returns the member with this region.
+    package func located(in region: String?) -> NewMember {
+        var member = self
+        member.region = region
+        return member
+    }
+
     var body: JSONObject {
         var object = JSONObject()
         object["address"] = .string(address)
         object["id"] = id.map { .unsigned($0).canonical }
         object["learner"] = .bool(isLearner)
         object["priority"] = priority.map { .integer(Int64($0)) }
+        object["region"] = region.map(JSONValue.string)
         object["replaces"] = replaces.map { .unsigned($0).canonical }
         return object
     }

@@ -13,6 +13,8 @@ public struct MembershipPlan: Hashable, Sendable {
         public var isLearner: Bool
         /// The id of the voter to remove when the new member becomes a voter.
         public var replaces: UInt64?
+        /// Where the operator says that the member runs. It is checked against the subtree rules, and not stored.
+        public var region: String?
         public init(
             id: UInt64? = nil, address: String, priority: UInt8 = MembershipPlan.priorityDefault,
             isLearner: Bool = false, replaces: UInt64? = nil

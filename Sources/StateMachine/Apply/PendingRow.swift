@@ -13,7 +13,8 @@ struct PendingRow: Hashable {
     var namespace: String
     /// The action as JSON text, for display only.
     var payload: String
-    /// The encoded `GovernedCommand` to execute, followed from feature level 4 on by its `CommandOptions`.
+    /// The encoded `GovernedCommand` to execute, followed from feature level 4 on by its `CommandOptions`, and by the
+    /// requester's `Token` if it used one.
     var command: [UInt8]
     var requestedBy: String
     var requestedAt: String
@@ -36,10 +37,18 @@ struct PendingRow: Hashable {
 
 extension PendingRow {
     func request() throws(StoreError) -> (command: GovernedCommand, options: CommandOptions) {
+        let (queued, options, _) = try parts()
+        return (queued, options)
+    }
+
+    func token() throws(StoreError) -> Token? { try parts().2 }
+
+    private func parts() throws(StoreError) -> (GovernedCommand, CommandOptions, Token?) {
         var reader = ByteReader(command)
         do throws(CodecError) {
             let queued = try GovernedCommand(from: &reader)
-            return (queued, reader.remaining == 0 ? CommandOptions() : try CommandOptions(from: &reader))
+            let options = reader.remaining == 0 ? CommandOptions() : try CommandOptions(from: &reader)
+            return (queued, options, reader.remaining == 0 ? nil : try Token(from: &reader))
         } catch {
             throw StoreError(doing: "read the pending action \(id)", message: "its command cannot be decoded: \(error)")
         }

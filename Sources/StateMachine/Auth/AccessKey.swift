@@ -7,6 +7,8 @@ public struct AccessKey: CommandBody {
         /// The common name of a certificate issued by the cluster's CA. It stays the same when the certificate is
         /// renewed.
         case subject = 3
+        /// The signer of tokens, from feature level 12 on. `hash` is its Ed25519 public key itself.
+        case issuer = 4
     }
 
     /// The key's rate limits, which each node enforces separately. Zero means unlimited.
@@ -103,32 +105,48 @@ public struct Credential: CommandBody {
 
     public var kind: Kind
     public var address: String?
+    /// The caller's token, if `kind` is the key of its issuer.
+    public var token: Token?
+    /// Whether the root of the fleet knew the caller as a registered agent, or nil if it was not asked.
+    public var isRegistered: Bool?
+
+    var featureLevel: UInt16 { token == nil && isRegistered == nil ? FeatureLevel.accessKeys : FeatureLevel.fleet }
 
     public init(_ kind: Kind, address: String? = nil) {
         self.kind = kind
         self.address = address
     }
 
+    /// The encoding in which shards exchange it.
+    public var bytes: [UInt8] { encoded }
+
+    public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
+
     func write(to writer: inout ByteWriter) {
+        if let isRegistered { writer.byte(isRegistered ? 5 : 6) }
         switch kind {
         case .keyless: writer.byte(0)
         case .shared: writer.byte(1)
         case .peer: writer.byte(2)
         case .key(let id):
-            writer.byte(3)
+            writer.byte(token == nil ? 3 : 4)
             writer.signed(id.number)
+            token?.write(to: &writer)
         }
         writer.optionalText(address)
     }
 
     init(from reader: inout ByteReader) throws(CodecError) {
-        switch try reader.byte("credential") {
+        var tag = try reader.byte("credential")
+        if tag == 5 || tag == 6 { (isRegistered, tag) = (tag == 5, try reader.byte("credential")) }
+        switch tag {
         case 0: kind = .keyless
         case 1: kind = .shared
         case 2: kind = .peer
-        case 3: kind = .key(KeyID(number: try reader.signed("key")))
+        case 3, 4: kind = .key(KeyID(number: try reader.signed("key")))
         default: throw reader.failure("credential: unknown")
         }
+        if tag == 4 { token = try Token(from: &reader) }
         address = try reader.optionalText("address")
     }
 }

@@ -3,10 +3,13 @@
 /// namespace's standard (its instructions and policy).
 extension ApplyContext {
     /// Accepts any key of the requester, so that a pending action survives a key rotation or the expiry of a
-    /// short-lived key.
-    func reauthorize(pending request: GovernedCommand) throws(StoreError) -> Outcome? {
-        let permits = keys.permits.values.filter { $0.key.agentID.hasSameBytes(as: request.caller) }
-        guard !permits.isEmpty else { return nil }
+    /// short-lived key. A request that was made with a token is checked against all issuers for its agent instead.
+    func reauthorize(pending request: GovernedCommand, token: Token?) throws(StoreError) -> Outcome? {
+        let permits = keys.permits.values.compactMap { (permit) -> Permit? in
+            if let token { return permit.narrowed(to: token) }
+            return permit.key.kind != .issuer && permit.key.agentID.hasSameBytes(as: request.caller) ? permit : nil
+        }
+        guard !permits.isEmpty || token != nil else { return nil }
         let (written, replaced) = try effect(of: request.action)
         let governed: [String] = try rows(
             "SELECT namespace FROM standards WHERE standard_id = ?1", [.optional(replaced?.id)]

@@ -38,6 +38,7 @@ extension StoreReader {
         parts.require(
             "number < ? AND at BETWEEN ? AND ?", .integer(query.before), .integer(query.sinceNanoseconds),
             .integer(query.untilNanoseconds))
+        if fleet != nil { parts.require(Change.isNotCopySQL) }
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
         let wanted = NamespaceSet(subtree: query.namespace)
@@ -61,7 +62,7 @@ extension StoreReader {
             // A move also belongs to the namespace that the memory left.
             let places = [change.namespace, change.kind == .stored ? change.otherPlace?.namespace : nil]
             if let wanted, !places.contains(where: { $0.map(wanted.contains) ?? false }) { continue }
-            let credential: Credential? = statement.isNull(14) ? nil : try Credential(stored: statement.blob(14))
+            let credential: Credential? = statement.isNull(15) ? nil : try Credential(stored: statement.blob(15))
             guard query.key == nil || query.key == credential?.kind.name else { continue }
             guard page.rows.count < query.limit else {
                 page.next = page.rows.last?.change.number
@@ -78,7 +79,9 @@ extension ApplyContext {
         guard let credential = auth.credential, credential.kind != .keyless || credential.address != nil else {
             return
         }
-        try insert(.entryCredentials, [.integer(Int64(bitPattern: index)), credential.stored])
+        // The change itself names a token's agent, so its claims are left out.
+        let kept = Credential(credential.kind, address: credential.address)
+        try insert(.entryCredentials, [.integer(Int64(bitPattern: index)), kept.stored])
     }
 
     /// Removes the credentials of entries before the one that made this change. That entry may have later changes, so

@@ -13,6 +13,7 @@ struct AuthContext {
     var namespaces: NamespaceSet?
     /// Whether the command only adds rows, in which case the `notify` permission is enough to write to an inbox.
     var isSending = false
+    var registration = RemoteRegistration()
 }
 
 extension Command {
@@ -26,6 +27,7 @@ extension Command {
         case .ageLeases, .endLeases: true
         case .renewRecords, .collectRecords, .setRecordPassages: true
         case .purge(let purge): purge.countMax != nil
+        case .fleet(let command): command.isProposedByNodes
         default: false
         }
     }
@@ -36,13 +38,15 @@ extension ApplyContext {
     /// - Returns: false if authentication fails.
     func authenticate(_ envelope: CommandEnvelope) -> Bool {
         auth = AuthContext(credential: envelope.credential)
+        auth.registration = RemoteRegistration(agent: envelope.caller, isRegistered: envelope.credential?.isRegistered)
         switch envelope.credential?.kind {
         case nil: return keys.mode != .required || envelope.command.isProposedByNodes
         case .keyless: return keys.mode != .required
         case .shared: return true
         case .peer: if case .push = envelope.command { return true } else { return false }
-        case .key(let id):
-            guard let permit = keys.permits[id], permit.key.isActive(at: entryTime) else { return false }
+        case .key:
+            let found = envelope.credential.flatMap(keys.permit(for:))
+            guard let permit = found, permit.key.isActive(at: entryTime) else { return false }
             auth.permit = permit
             auth.namespaces = permit.namespaces(for: .read)
             caller = permit.key.agentID
@@ -85,13 +89,15 @@ extension ApplyContext {
         case .renewRecords, .collectRecords, .setRecordPassages: return everywhere(.admin)
         case .setStandard(let standard): return try denialReason(of: permit, forSetting: standard)
         case .clearStandard(let clear): return permit.denialReason(for: .admin, in: clear.namespace)
+        case .subscribe where permit.token != nil:
+            return Permit.denialPrefix + "a subscription would outlive this token; use a stored key, or a watch"
         case .subscribe(let hook): return permit.denialReason(for: .read, in: hook.namespaceFilter ?? Grant.everywhere)
         case .registerAgent(let agent): return denialReason(forActingAs: agent.agentID)
         case .signer(let signer): return denialReason(forActingAs: MemorySignature.agent(ofSigner: signer.name))
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
         case .erase, .eraseRecords, .reportScrub: return everywhere(.admin)
-        case .model, .setPassages, .retention, .capacity, .trimHistory:
+        case .model, .setPassages, .retention, .capacity, .trimHistory, .fleet:
             return everywhere(.admin)
         // Only a node proposes a touch (the record of a recall), for memories that the key has read.
         case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)

@@ -4,18 +4,22 @@ import Synchronization
 public final class Permit: Sendable {
     public let key: AccessKey
     public let id: KeyID
+    /// The claims, if this is the permit of a token. `key` is then its issuer's, with the token's agent, and with the
+    /// grants and the time that both allow.
+    public let token: Token?
     /// The permissions that the key has in at least one namespace. Those in `Access.clusterWide` are included only if
     /// it has them in all namespaces.
     public let permissions: Access
     private let setsByBit: [NamespaceSet?]
 
-    init(_ key: AccessKey) {
+    init(_ key: AccessKey, token: Token? = nil) {
         var granted = Access.open
         for grant in key.grants {
             granted.formUnion(grant.roles.implied.subtracting(grant.pattern == Grant.everywhere ? [] : .clusterWide))
         }
         let grants = key.grants + [Grant(granted.intersection([.read, .write]), in: MessageRow.inbox(of: key.agentID))]
         self.key = key
+        self.token = token
         self.permissions = granted
         id = key.id
         setsByBit = (0..<UInt8.bitWidth).map { NamespaceSet(Access(rawValue: 1 << $0), by: grants) }

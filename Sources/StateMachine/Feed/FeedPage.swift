@@ -13,6 +13,8 @@ public struct FeedQuery: Sendable {
     public var limit = limitMax
     /// If false, the follower's place among the vectors stays where it is.
     public var advancesVectors = true
+    /// Where the follower keeps its copy. Subtrees that may not be stored there are left out.
+    public var region: String?
 
     public init(after: FeedPosition? = nil) { self.after = after }
 }
@@ -27,7 +29,7 @@ public struct FeedPage: Sendable {
         case gap
         /// The position is from another cluster, or from before a restore.
         case cluster
-        /// The caller may see other memories than before.
+        /// The caller may see, or store in its region, other memories than before.
         case grants
         /// Expiry was judged by a clock that was ahead.
         case clock
@@ -63,6 +65,8 @@ public struct FeedPage: Sendable {
     public var restart: Restart?
     /// The name that the operator gave the cluster. The store does not know it, so the node fills it in.
     public var clusterName = ""
+    /// The fleet that the cluster is a shard of, as its root's name and those of all shards.
+    public var fleet: (root: String, shards: [String])?
     /// The model of all vectors. If it changes, the follower deletes the vectors that it has.
     public var model: String?
     /// Whether the next page has more to deliver, even if nothing else is written.

@@ -7,7 +7,10 @@
 extension StoreReader {
     /// Returns the page after the query's position. It needs feature level 11.
     public func feed(_ query: FeedQuery, cluster: UInt64, nowNanoseconds: Int64) throws(StoreError) -> FeedPage {
-        let restart = try restart(after: query.after, cluster: cluster, nowNanoseconds: nowNanoseconds)
+        let withheld = try subtreeRules().filter { !$0.allows(region: query.region) }
+        let reachHash = reachHash(without: withheld)
+        let restart = try restart(
+            after: query.after, cluster: cluster, reach: reachHash, nowNanoseconds: nowNanoseconds)
         var position =
             (restart == nil ? query.after : nil)
             ?? FeedPosition(
@@ -19,17 +22,18 @@ extension StoreReader {
         let model = try feedModel()
         let modelHash = FeedPosition.hash([model ?? ""])
         if position.model != modelHash { (position.model, position.vector) = (modelHash, .init()) }
-        var builder = FeedPageBuilder(self, query, FeedPage(position: position, restart: restart, model: model))
+        var builder = FeedPageBuilder(
+            self, query, withheld, FeedPage(position: position, restart: restart, model: model))
         return try builder.finish()
     }
 
-    private var reachHash: UInt64 {
+    private func reachHash(without withheld: SubtreeRules) -> UInt64 {
         let ranges = namespaces?.ranges.map { $0.root + ($0.isSubtree ? "/**" : "") } ?? [Grant.everywhere]
-        return FeedPosition.hash([viewingNamespace ?? ""] + ranges.sorted())
+        return FeedPosition.hash([viewingNamespace ?? ""] + ranges.sorted() + withheld.all.map { "not " + $0.pattern })
     }
 
     private func restart(
-        after position: FeedPosition?, cluster: UInt64, nowNanoseconds: Int64
+        after position: FeedPosition?, cluster: UInt64, reach reachHash: UInt64, nowNanoseconds: Int64
     ) throws(StoreError) -> FeedPage.Restart? {
         guard let position else { return .start }
         let isAhead = position.index > appliedIndex || position.change > Change.lastNumber(atIndex: appliedIndex)
@@ -53,6 +57,8 @@ private struct FeedPageBuilder {
 
     private let reader: StoreReader
     private let query: FeedQuery
+    /// The rules of the subtrees that the follower may not store.
+    private let withheld: SubtreeRules
     private let now: String
     private var page: FeedPage
     /// The items that the page already has. Ids are compared by bytes.
@@ -68,9 +74,10 @@ private struct FeedPageBuilder {
         init(_ key: LinkKey) { self = .link([key.sourceID, key.targetID, key.relation].map { Array($0.utf8) }) }
     }
 
-    init(_ reader: StoreReader, _ query: FeedQuery, _ page: FeedPage) {
+    init(_ reader: StoreReader, _ query: FeedQuery, _ withheld: SubtreeRules, _ page: FeedPage) {
         self.reader = reader
         self.query = query
+        self.withheld = withheld
         self.page = page
         now = Timestamp.text(nanoseconds: page.position.nanoseconds)
     }
@@ -114,7 +121,7 @@ private struct FeedPageBuilder {
     private mutating func addExpiries() throws(StoreError) -> Bool {
         let expired = try reader.headers(
             expiringAfter: (page.position.expiryTime, page.position.expiryRow), through: now, limit: query.limit)
-        for header in expired where reader.canSee(header.place) { addGone(header.id) }
+        for header in expired where canSee(header.place) { addGone(header.id) }
         let last = expired.count == query.limit ? expired.last : nil
         page.position.expiryTime = last?.expiresAt ?? now
         page.position.expiryRow = last?.row ?? .max
@@ -178,8 +185,8 @@ private struct FeedPageBuilder {
 
     private mutating func add(_ change: Change) throws(StoreError) {
         switch change.kind {
-        case .stored, .restored, .deleted, .archived, .expired, .recalled:
-            let (isInReach, wasInReach) = (reader.canSee(change.place), reader.canSee(change.otherPlace))
+        case .stored, .restored, .deleted, .archived, .expired, .recalled, .movedIn, .movedOut:
+            let (isInReach, wasInReach) = (canSee(change.place), canSee(change.otherPlace))
             guard let header = try reader.header(id: change.id), isShown(header) else {
                 if isInReach || wasInReach { addGone(change.id) }
                 return
@@ -188,11 +195,14 @@ private struct FeedPageBuilder {
             let hasLeft = wasInReach && !isInReach
             if hasLeft { addGone(change.id) }
             try addMemory(header)
-            let wasShown = change.before.map { reader.canSee($0) && !isExpired($0.expiresAt) } ?? false
+            let wasShown =
+                change.before.map {
+                    reader.canSee($0) && withheld.over($0.namespace).isEmpty && !isExpired($0.expiresAt)
+                } ?? false
             if hasLeft || !wasShown { try addDependents(header) }
         case .linked, .unlinked, .invalidated:
             let key = LinkKey(sourceID: change.id, targetID: change.other ?? "", relation: change.detail ?? "")
-            guard reader.canSee(change.place), reader.canSee(change.otherPlace), seen.insert(Item(key)).inserted
+            guard canSee(change.place), canSee(change.otherPlace), seen.insert(Item(key)).inserted
             else { return }
             if let link = try reader.wholeLink(key), try isShown(key) {
                 page.links.append(link)
@@ -200,7 +210,7 @@ private struct FeedPageBuilder {
                 page.goneLinks.append(key)
             }
         case .queued, .voted, .decided, .standardSet, .standardCleared, .purged, .aliased, .key, .signer, .erased,
-            .recordPut, .recordDeleted:
+            .recordPut, .recordDeleted, .handover:
             break
         }
     }
@@ -257,11 +267,17 @@ private struct FeedPageBuilder {
         return passages.count
     }
 
+    private func canSee(_ place: Change.Place?) -> Bool {
+        reader.canSee(place) && place.map { withheld.over($0.namespace).isEmpty } ?? true
+    }
+
     private func isExpired(_ expiresAt: String?) -> Bool {
         expiresAt.map { !now.utf8.lexicographicallyPrecedes($0.utf8) } ?? false
     }
 
-    private func isShown(_ header: MemoryHeader) -> Bool { reader.canSee(header.place) && !isExpired(header.expiresAt) }
+    private func isShown(_ header: MemoryHeader) -> Bool {
+        canSee(header.place) && !reader.hides(header.place.namespace) && !isExpired(header.expiresAt)
+    }
 
     private func isShown(_ key: LinkKey) throws(StoreError) -> Bool {
         for id in [key.sourceID, key.targetID] where try reader.header(id: id).map(isShown) != true { return false }

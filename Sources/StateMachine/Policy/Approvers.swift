@@ -46,6 +46,7 @@ extension ApplyContext {
         let approver = (caller, options, auth)
         defer { (caller, options, auth) = approver }
         (caller, options, auth) = (request.caller, requestOptions, AuthContext())
+        auth.registration = .ofRequester(request.caller)
         options.viewingNamespace = nil
         return try evaluate(request.action)?.decision
     }

@@ -1,14 +1,20 @@
 // Finds the policies that hold in a namespace: its own, and from feature level 9 on those of the subtrees around it.
 //
 // A subtree's policy is the standard of the name `team/**` or `**`. Finding it takes one lookup for each segment of the
-// namespace, however many policies exist.
+// namespace, however many policies exist. From feature level 12 on, a `SubtreeRule` can hold a policy too.
 
-/// A policy together with its standard: the memory, assigned to a namespace or subtree, whose metadata defines it.
+/// A policy together with what defines it.
 public struct BoundPolicy: Sendable {
+    enum Source {
+        /// The memory, assigned to a namespace or subtree, whose metadata holds the policy.
+        case standard(Memory)
+        case rule(author: String?)
+    }
+
     /// The namespace or subtree for which the policy was set.
     public var name: String
     public var rules: GovernancePolicy
-    var standard: Memory
+    var source: Source
     /// Whether the policy was found through a subtree, and not under the namespace's own name.
     var isInherited = false
 
@@ -17,11 +23,29 @@ public struct BoundPolicy: Sendable {
         guard let standard, let value = standard.metadataObject["governance"] else { return nil }
         do throws(GovernancePolicy.ParseError) { rules = try GovernancePolicy(value) } catch { return nil }
         self.name = name
-        self.standard = standard
+        source = .standard(standard)
+    }
+
+    init?(_ rule: SubtreeRule) {
+        guard let policy = rule.policy else { return nil }
+        (name, rules, source, isInherited) = (rule.pattern, policy, .rule(author: rule.author), true)
+    }
+
+    var standard: Memory? { if case .standard(let memory) = source { memory } else { nil } }
+
+    /// The agent that `owner` means for a memory that does not exist yet.
+    var owner: String? {
+        switch source {
+        case .standard(let memory): MetadataFields(metadata: memory.metadata).agentID
+        case .rule(let author): author
+        }
     }
 }
 
 extension ApplyContext {
+    /// If false, no namespace has a policy.
+    var hasPolicies: Bool { standardsCount > 0 || subtreeRules.count > 0 }
+
     /// Returns the policy that was set under exactly this name.
     func policy(of name: String) throws(StoreError) -> BoundPolicy? {
         guard standardsCount > 0, let id = try standard(of: name)?.memoryID else { return nil }
@@ -38,20 +62,21 @@ extension ApplyContext {
     }
 
     func policies(over namespace: String) throws(StoreError) -> [BoundPolicy] {
-        guard standardsCount > 0 else { return [] }
+        let ruled = subtreeRules.over(namespace).compactMap(BoundPolicy.init)
+        guard standardsCount > 0 else { return ruled }
         var found: [BoundPolicy] = []
         for (position, name) in policyNames(over: namespace).enumerated() {
             guard var policy = try policy(of: name) else { continue }
             policy.isInherited = position > 0
             found.append(policy)
         }
-        return found
+        return found + ruled
     }
 }
 
 extension StoreReader {
-    /// Returns the policies of the subtrees around a namespace, innermost first. A key that may read the namespace sees
-    /// them all, because they apply to its work.
+    /// Returns the policies of the subtrees around a namespace, innermost first: those of standards, then those of
+    /// rules. A key that may read the namespace sees them all, because they apply to its work.
     public func subtreePolicies(over namespace: String) throws(StoreError) -> [BoundPolicy] {
         guard database.hasLevel9Tables, canRead(namespace) else { return [] }
         var found: [BoundPolicy] = []
@@ -60,6 +85,13 @@ extension StoreReader {
                 let policy = BoundPolicy(name: name, standard: try memory(id: id))
             else { continue }
             found.append(policy)
+        }
+        guard database.hasLevel12Tables else { return found }
+        for prefix in SubtreeRule.prefixes(around: namespace) {
+            let body = try database.row("SELECT body FROM subtree_rules WHERE prefix = ?1", [.text(prefix)]) {
+                $0.blob(0)
+            }
+            if let body, let policy = BoundPolicy(try SubtreeRule(stored: body)) { found.append(policy) }
         }
         return found
     }

@@ -35,7 +35,7 @@ enum PolicyDecision: Hashable {
 extension ApplyContext {
     /// Whether any standard, viewing namespace or key could restrict the command. If not, authorization costs no query.
     var needsAuthorization: Bool {
-        meta.hasLevel4Rules && (standardsCount > 0 || options.viewingNamespace != nil || auth.permit != nil)
+        meta.hasLevel4Rules && (hasPolicies || options.viewingNamespace != nil || auth.permit != nil)
     }
     var callerName: String { caller ?? "" }
 
@@ -45,9 +45,19 @@ extension ApplyContext {
         in namespace: String, _ decide: (BoundPolicy) throws(StoreError) -> PolicyDecision
     ) throws(StoreError) -> PolicyDecision {
         if let reason = denialReason(forWritingIn: namespace) { return .deny(reason) }
-        var all = PolicyDecision.allow
-        for policy in try policies(over: namespace) { all = try all.and(decide(policy)) }
-        return all
+        var (all, ruled) = (PolicyDecision.allow, PolicyDecision.allow)
+        for policy in try policies(over: namespace) {
+            if case .rule = policy.source {
+                ruled = try ruled.and(decide(policy))
+            } else {
+                all = try all.and(decide(policy))
+            }
+        }
+        // A subtree rule's approver decides in place of those of standards, unless the rule lets anyone approve.
+        if all.needsApproval, case .queue(let approvers) = ruled, approvers.contains(where: { $0 != .human }) {
+            return ruled
+        }
+        return all.and(ruled)
     }
 
     func evaluate(
@@ -70,8 +80,7 @@ extension ApplyContext {
         case .registered:
             return try isRegistered(caller) ? .allow : denial("caller '\(caller)' is not a registered agent")
         case .owner:
-            // A new memory has no owner yet, so the owner of the standard (the memory that holds the policy) applies.
-            guard let owner = MetadataFields(metadata: (target ?? policy.standard).metadata).agentID else {
+            guard let owner = target.map({ MetadataFields(metadata: $0.metadata).agentID }) ?? policy.owner else {
                 return denial("owner-level action has no resolvable owner")
             }
             return owner.hasSameBytes(as: caller) ? .allow : denial("caller '\(caller)' is not the owner ('\(owner)')")
@@ -84,7 +93,7 @@ extension ApplyContext {
         storing title: String, in namespace: String, by agent: String, at: String
     ) throws(StoreError) -> PolicyDecision {
         let writing = try evaluate(.store, in: namespace, caller: agent, target: nil)
-        guard needsAuthorization, standardsCount > 0 || options.viewingNamespace != nil, !MessageRow.isInbox(namespace),
+        guard needsAuthorization, hasPolicies || options.viewingNamespace != nil, !MessageRow.isInbox(namespace),
             let held = try titleHolder(namespace, title, at: at)
         else {
             return writing
@@ -229,7 +238,11 @@ extension ApplyContext {
     /// Returns the owners of a policy: the agent that set it, the author of the memory that holds it, and the approver
     /// that it names.
     private func owners(of policy: BoundPolicy) throws(StoreError) -> [String] {
-        var names = [try policySetter(of: policy.name), policy.standard.author].compactMap { $0 }
+        var names: [String]
+        switch policy.source {
+        case .standard(let memory): names = [try policySetter(of: policy.name), memory.author].compactMap { $0 }
+        case .rule(let author): names = author.map { [$0] } ?? []
+        }
         if case .agent(let approver) = policy.rules.approver, !approver.isEmpty { names.append(approver) }
         return names.reduce(into: []) { all, name in
             if !all.contains(where: { $0.hasSameBytes(as: name) }) { all.append(name) }
@@ -241,7 +254,7 @@ extension ApplyContext {
     }
 
     private func isUnowned(_ policy: BoundPolicy) throws(StoreError) -> Bool {
-        try policySetter(of: policy.name) == nil && policy.standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
+        try policySetter(of: policy.name) == nil && policy.standard?.author?.hasSameBytes(as: StandardRow.owner) ?? true
     }
 
     /// Whether the command only repeats an existing policy that has no owner. Who set a policy before feature level 4
@@ -250,7 +263,7 @@ extension ApplyContext {
         let namespace = try storedSpelling(command.namespace)
         guard let policy = try policy(of: namespace), try isUnowned(policy),
             command.policy.hasSameBytes(as: policy.rules.json.text),
-            policy.standard.id.hasSameBytes(as: command.memoryID ?? policy.standard.id)
+            let id = policy.standard?.id, id.hasSameBytes(as: command.memoryID ?? id)
         else { return false }
         guard let parent = command.parent else { return true }
         return try standard(of: namespace)?.parent.hasSameBytes(as: parent) ?? false

@@ -1,14 +1,15 @@
 import JSON
 import StateMachine
 
-/// Generates access keys, credentials and signatures. Key and signer names change as the sequence advances, because
-/// revocation is permanent.
+/// Generates access keys, tokens, subtree rules and signatures. Key and signer names change as the sequence advances,
+/// because revocation is permanent.
 extension StoreWorkload {
     private static let agents = ["ada", "bob", "cyd"]
     private static let signingKey = [UInt8](repeating: 7, count: Ed25519.keyBytes)
 
     mutating func keyCommand() -> Command {
-        switch random.next(below: 11) {
+        switch random.next(below: 13) {
+        case 11, 12: return .fleet(.subtreeRule(subtreeRule()))
         case 0..<4: return .key(.create(key(), isGradual: true))
         case 4:
             let end = random.next(below: 2) == 0 ? nil : nanoseconds() + 30_000_000_000
@@ -40,7 +41,13 @@ extension StoreWorkload {
         switch random.next(below: 16) {
         case 0..<3: return nil
         case 3: return Credential(random.next(below: 4) == 0 ? .peer : .keyless, address: "::1")
-        case 4..<7: return Credential(.key(key().id), address: "::1")
+        case 4..<7:
+            let key = key()
+            var credential = Credential(.key(key.id), address: "::1")
+            guard key.kind == .issuer else { return credential }
+            credential.token = Token(
+                agentID: random.pick(Self.agents), grants: key.grants, expiryNanoseconds: key.expiryNanoseconds)
+            return credential
         default: return Credential(.shared)
         }
     }
@@ -59,15 +66,28 @@ extension StoreWorkload {
         MemorySignature(signer: signer, bytes: Self.computed { try Ed25519.sign(message, with: Self.signingKey) })
     }
 
+    /// Most of these commands remove a rule, so that few other commands are denied.
+    private mutating func subtreeRule() -> SubtreeRuleCommand {
+        var command = SubtreeRuleCommand(SubtreeRule(prefix: random.pick(["team", "team-b"])))
+        guard random.next(below: 3) == 0 else { return command }
+        command.rule.policy = GovernancePolicy(
+            write: random.pick(GovernancePolicy.Level.allCases), promote: .any, delete: .owner,
+            approver: .agent(random.pick(Self.agents)))
+        command.rule.author = random.pick(Self.agents)
+        return command
+    }
+
     private var signer: String { "ada~\(sequence / 1_000)" }
 
     private mutating func key() -> AccessKey {
-        let hash = SHA256Digest.of(Array("\(sequence / 500) \(random.next(below: 3))".utf8))
+        let number = random.next(below: 4)
+        let hash = SHA256Digest.of(Array("\(sequence / 500) \(number)".utf8))
         let roles: [Access] = [.read, .write, .write, .approve, .admin]
         let grants = (0..<2).map { _ in
             Grant(random.pick(roles), in: random.pick(["**", "team/**", "global", "team-b"]))
         }
         var key = AccessKey(kind: .secret, hash: hash, agentID: random.pick(Self.agents), grants: grants)
+        if number == 3 { (key.kind, key.agentID) = (.issuer, "*") }
         key.createdNanoseconds = nanoseconds()
         if random.next(below: 3) == 0 { key.expiryNanoseconds = nanoseconds() + 200_000_000_000 }
         return key

@@ -119,6 +119,14 @@ struct ClusterBody {
         return try Self.bounded(result, "\(pathPrefix)\(key)").sorted { $0.id < $1.id }
     }
 
+    mutating func text(_ key: String) throws(APIFailure) -> String? {
+        guard let value = present(key) else { return nil }
+        guard case .string(let text) = value else {
+            throw .badRequest("\(pathPrefix)\(key): must be a string (got \(value.kindName))")
+        }
+        return text
+    }
+
     mutating func flag(_ key: String) throws(APIFailure) -> Bool {
         guard let value = present(key) else { return false }
         guard case .bool(let flag) = value else {

@@ -15,7 +15,9 @@ enum KeyRoutes {
         Route("GET", "/api/v2/whoami", .open, whoAmI, optionHeaders: .consistency),
     ]
 
-    private static let inputFields = ["secret_sha256", "certificate_sha256", "certificate_name", "ttl_secs"]
+    private static let inputFields = [
+        "secret_sha256", "certificate_sha256", "certificate_name", "issuer_public_key", "ttl_secs",
+    ]
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
         let keys = try await call.operations.keys(call.caller)
@@ -31,7 +33,7 @@ enum KeyRoutes {
         limits.requestsPerSecond = try fields.optionalUnsigned("requests_per_second") ?? 0
         limits.bytesPerSecond = try fields.optionalUnsigned("bytes_per_second") ?? 0
         limits.waitingRequests = try fields.optionalUnsigned("waiting_requests") ?? 0
-        let grants = try fields.elements("grants", isRequired: true).map(grant)
+        let grants = try fields.elements("grants", isRequired: true).map(Grant.init(json:))
         let made = try await call.operations.createKey(
             for: fields.requiredText("agent_id"), grants: grants, limits: limits, input(fields),
             isGradual: fields.optionalBool("gradually") ?? false, isRelayed: call.request.isRelayed, call.caller)
@@ -62,34 +64,14 @@ enum KeyRoutes {
         guard let key = try await call.operations.ownKey(call.caller) else {
             return APIResponse(200, ["agent_id": .nullable(call.caller.name), "id": .null])
         }
-        return APIResponse(200, document(key, call))
-    }
-
-    private static func grant(_ value: JSONValue) throws -> Grant {
-        guard value.objectValue?.count == 2, let names = value["may"]?.arrayValue,
-            let pattern = value["in"]?.stringValue
-        else {
-            throw APIFailure.badRequest(#"a grant must have the form {"may": ["write"], "in": "ops/**"}"#)
-        }
-        var grant = Grant([], in: WrittenText.trimmed(pattern))
-        for name in names {
-            guard let role = Access.roles.first(where: { $0.key == name.stringValue }) else {
-                throw APIFailure.badRequest(
-                    """
-                    unknown role \(Validation.shortened(name.text)); valid roles: \
-                    \(Access.all.names.joined(separator: ", "))
-                    """
-                )
-            }
-            grant.roles.formUnion(role.value)
-        }
-        return grant
+        let body = document(key, call)
+        return APIResponse(200, key.kind == .issuer ? body.adding("proof", "token") : body)
     }
 
     private static func input(_ fields: BodyFields) throws -> KeyInput {
         var input = KeyInput()
         input.ttlSeconds = try fields.optionalInteger64("ttl_secs")
-        let kinds: [AccessKey.Kind] = [.secret, .certificate, .subject]
+        let kinds: [AccessKey.Kind] = [.secret, .certificate, .subject, .issuer]
         for (name, kind) in zip(inputFields, kinds) {
             guard let text = try fields.optionalText(name) else { continue }
             guard input.proof == nil else {
@@ -117,7 +99,7 @@ enum KeyRoutes {
         object["created_at"] = .string(Timestamp.text(nanoseconds: key.createdNanoseconds))
         object["expires_at"] = .nullable(
             key.expiryNanoseconds == .max ? nil : Timestamp.text(nanoseconds: key.expiryNanoseconds))
-        object["grants"] = .array(key.grants.map { ["in": .string($0.pattern), "may": .strings($0.roles.names)] })
+        object["grants"] = .array(key.grants.map(\.json))
         object["id"] = .string(key.id.description)
         object["proof"] = .string("\(key.kind)")
         object["requests_per_second"] = .count(key.limits.requestsPerSecond)

@@ -4,7 +4,7 @@ import Operations
 enum AgentDescriptions {
     private static let level = Shape.choice(GovernancePolicy.Level.allCases.map(\.rawValue)).named("PolicyLevel")
 
-    private static let policy = Shape.object([
+    static let policy = Shape.object([
         "write": level, "promote?": level, "delete?": level,
         "attested?": .flag.described("Accept only signed memories."),
         "approver?": .either(.choice(["human"]), ["agent": .text], ["consensus": .count]),

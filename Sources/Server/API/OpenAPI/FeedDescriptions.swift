@@ -16,6 +16,8 @@ enum FeedDescriptions {
 
     private static let page: Shape = [
         "cluster": .text.described("The identity, which a restore changes."), "cluster_name": .text,
+        "fleet?": Shape.object(["root": .text, "shards": .texts])
+            .described("Each shard has its own feed. Choose it with the header `X-Mneme-Shard`."),
         "position": .text.described("The `after` of the next request. Store it with the rows."),
         "index": .count.described("The log index of the state that the page was read from."),
         "complete_index": .count.orNull.described("The copy now has all writes up to this index; null during a walk."),
@@ -51,6 +53,7 @@ enum FeedDescriptions {
                 "wait?": .count.range(0...MemoryOperations.feedWaitSecondsMax)
                     .described("Seconds to wait for a write, if there is nothing to deliver."),
                 "vectors?": .flag.described("False postpones new vectors."),
+                "region?": .text.described("Where the copy is kept. Subtrees bound to other regions are left out."),
             ], responses: [200: page]),
         RouteDescription(
             "POST /api/v2/feed/query", "getFeedQuery", "Turn a text into the words and vector that search a copy",

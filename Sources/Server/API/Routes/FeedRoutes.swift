@@ -11,7 +11,7 @@ enum FeedRoutes {
     ]
 
     private static func page(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["after", "limit", "wait", "vectors"])
+        _ = try call.strictFields(query: ["after", "limit", "wait", "vectors", "region"])
         var query = FeedQuery()
         if let text = try call.query.text("after"), !text.isEmpty {
             guard let position = FeedPosition(text) else {
@@ -25,6 +25,7 @@ enum FeedRoutes {
         }
         query.limit = try call.query.unsigned("limit") ?? query.limit
         query.advancesVectors = try call.query.bool("vectors") ?? true
+        query.region = try call.query.text("region")
         let page = try await call.operations.feedPage(
             query, waitSeconds: call.query.unsigned("wait") ?? 0, call.caller)
         let weightBytes = page.value.bytes + 256 * (page.value.links.count + page.value.gone.count + 2)

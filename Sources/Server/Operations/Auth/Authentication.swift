@@ -1,4 +1,4 @@
-// Authentication: resolves the API key or client certificate of a request to a `Caller`.
+// Authentication: resolves the API key, token or client certificate of a request to a `Caller`.
 //
 // The HTTP and MCP interfaces call `authenticate` once per request. Reads (`reauthenticate`) and the state machine
 // check the key again against the state that they use. Permissions are checked by `Caller.authorize`.
@@ -45,7 +45,7 @@ public struct Credentials: Sendable {
         secretPrefix + hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) })
     }
 
-    var hasMnemeSecret: Bool { secrets.contains { $0.utf8.starts(with: Self.secretPrefix.utf8) } }
+    var hasMnemeSecret: Bool { secrets.contains { $0.utf8.starts(with: Self.secretPrefix.utf8) } || hasToken }
 
     func certificatePermit(in ring: KeyRing) -> Permit? {
         fingerprint.flatMap { ring.permit(.certificate, hash: $0) }
@@ -75,6 +75,7 @@ extension MemoryOperations {
             return true
         }
         var found = hashes.compactMap { ring.permit(.secret, hash: $0) }
+        do { if found.isEmpty, try tokenPermit(credentials, in: ring) != nil { return true } } catch { return false }
         if found.isEmpty, !credentials.hasMnemeSecret, let permit = credentials.certificatePermit(in: ring) {
             found = [permit]
         }
@@ -109,7 +110,9 @@ extension MemoryOperations {
             if let known = try identify(unverified, with: credentials, for: access, ring) { return known }
         }
         if requiresAuthentication(ring) || (credentials.hasMnemeSecret && ring.mode != .open) {
-            throw authenticationFailure()
+            var failure = authenticationFailure()
+            failure.cause = .refused(.notAdmitted, detail: credentials.unknownTokenText)
+            throw failure
         }
         if ring.mode == .optional { authCounters.recordKeyless(unverified, at: now().nanoseconds) }
         return unverified
@@ -128,6 +131,10 @@ extension MemoryOperations {
                 return caller
             }
             if let permit = ring.permit(.secret, hash: hash) { found.append(permit) }
+        }
+        do { if found.isEmpty, let permit = try tokenPermit(credentials, in: ring) { found = [permit] } } catch {
+            authCounters.recordRefusal()
+            throw error
         }
         // A request that sends a key acts as that key's agent. It never falls back to the connection's address or
         // certificate.
@@ -173,7 +180,8 @@ extension MemoryOperations {
         case .shared, .peer: return true
         case .key(let permit):
             guard let current = service.keyRing().permits[permit.id]?.key else { return false }
-            return current.isActive(at: now().nanoseconds)
+            let now = now().nanoseconds
+            return current.isActive(at: now) && permit.key.isActive(at: now)
                 && current.createdNanoseconds == permit.key.createdNanoseconds
         }
     }
@@ -202,9 +210,12 @@ extension MemoryOperations {
         return RecallCaller(agentID: caller.effectiveAgentID, credential: isOpen ? nil : verifiedCredential(of: caller))
     }
 
-    private func verifiedCredential(of caller: Caller) -> Credential {
+    func verifiedCredential(of caller: Caller) -> Credential {
         switch caller.identity {
-        case .key(let permit): return Credential(.key(permit.id), address: caller.address)
+        case .key(let permit):
+            var credential = Credential(.key(permit.id), address: caller.address)
+            credential.token = permit.token
+            return credential
         case .shared: return Credential(.shared, address: caller.address)
         case .peer: return Credential(.peer, address: caller.address)
         case .keyless:

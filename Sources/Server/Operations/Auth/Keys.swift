@@ -1,8 +1,8 @@
 // Creating, listing, rotating and revoking API keys, and reading the audit log.
 /// The credential and TTL that a caller requests for a new key.
 public struct KeyInput: Sendable {
-    /// The hash of the key's secret or certificate. If nil, the node generates a secret. A client that generates its
-    /// own secret can retry the request, and never has to send the secret.
+    /// The hash of the key's secret or certificate, or an issuer's public key. If nil, the node generates a secret. A
+    /// client that generates its own secret can retry the request, and never has to send the secret.
     public var proof: (kind: AccessKey.Kind, hash: [UInt8])?
     public var ttlSeconds: Int64?
 
@@ -17,7 +17,8 @@ public struct NewKey: Sendable {
 }
 
 extension MemoryOperations {
-    private static let keySecondsMax: Int64 = 100 * 365 * 86_400
+    /// The longest life of a key.
+    public static let keySecondsMax: Int64 = 100 * 365 * 86_400
 
     /// Creates an API key. Without a key of its own, a caller can do this only directly from the node's machine.
     /// - Parameters:
@@ -27,21 +28,16 @@ extension MemoryOperations {
         for agent: String, grants: [Grant], limits: AccessKey.Limits, _ input: KeyInput, isGradual: Bool,
         isRelayed: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
+        try requireRoot(caller)
         try await authorizeAdmin(caller)
         if caller.isKeyless, isRelayed || caller.address.map(options.auth.isOwnAddress) == false {
-            throw OperationError(
-                .denied("the first key can only be created on the node's machine, and not through a proxy"))
+            let place = shardName.map { "on a node of the root shard '\($0)'" } ?? "on the node's machine"
+            throw OperationError(.denied("the first key can only be created \(place), and not through a proxy"))
         }
-        try check(Validation.agentID(agent))
-        if agent.hasPrefix("anonymous:") || agent.contains(":pid-") {
-            throw .invalid("a key needs a permanent agent id, but '\(agent)' identifies a single request or process")
-        }
-        guard (1...Grant.countMax).contains(grants.count) else {
-            throw .invalid("a key must have 1 to \(Grant.countMax) grants (got \(grants.count))")
-        }
-        for grant in grants {
-            try check(Self.problem(of: grant), of: "grant in '\(Validation.shortened(grant.pattern))'")
-        }
+        // An issuer's agent may be a prefix followed by a star.
+        let isPrefix = input.proof?.kind == .issuer && agent.hasSuffix("*")
+        try check(Validation.permanentAgentID(isPrefix ? agent.dropLast() + "a" : agent))
+        try Grant.validate(grants)
         var template = AccessKey(kind: .secret, hash: [], agentID: agent, grants: grants)
         template.limits = limits
         let made = try newKey(like: template, input, caller)
@@ -56,6 +52,10 @@ extension MemoryOperations {
         let old = try await key(id, caller)
         guard (0...Self.keySecondsMax).contains(graceSeconds) else {
             throw .invalid("grace_secs must be 0 to \(Self.keySecondsMax)")
+        }
+        guard (old.kind == .issuer) == (requested.proof?.kind == .issuer) else {
+            throw .invalid(
+                "an issuer can replace only an issuer, and only an issuer (issuer_public_key) can replace one")
         }
         var input = requested
         if input.ttlSeconds == nil, old.expiryNanoseconds < .max {
@@ -75,6 +75,7 @@ extension MemoryOperations {
 
     /// Sets whether the cluster requires authentication. Requires admin permission.
     public func requireKeys(_ isRequired: Bool, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        try requireRoot(caller)
         try await authorizeAdmin(caller)
         return try await submitCounting(.key(.require(isRequired)), caller, needs: .admin, at: now())
     }
@@ -89,7 +90,7 @@ extension MemoryOperations {
     public func ownKey(_ caller: Caller) async throws(OperationError) -> AccessKey? {
         try await barrier(caller.consistency, caller)
         try reauthenticate(caller)
-        return caller.permit.flatMap { service.keyRing().permits[$0.id]?.key }
+        return service.keyRing().permit(for: verifiedCredential(of: caller))?.key
     }
 
     /// Returns "revoked", "expired" or "valid" for the key at the current time.
@@ -122,6 +123,7 @@ extension MemoryOperations {
     }
 
     private func key(_ id: String, _ caller: Caller) async throws(OperationError) -> AccessKey {
+        try requireRoot(caller)
         try await authorizeAdmin(caller)
         // The error does not echo the id, because the caller may have passed a secret by mistake.
         guard let bytes = [UInt8](hexadecimal: id, count: 8), let permit = service.keyRing().permits[KeyID(hash: bytes)]
@@ -135,6 +137,9 @@ extension MemoryOperations {
     {
         var made = NewKey(key: template)
         if let proof = input.proof {
+            if proof.kind == .issuer, !Ed25519.isAcceptable(publicKey: proof.hash) {
+                throw .invalid("issuer_public_key is not a usable Ed25519 key")
+            }
             made.key.kind = proof.kind
             made.key.hash = proof.hash
         } else {
@@ -171,21 +176,10 @@ extension MemoryOperations {
     private func submit(
         _ command: KeyCommand, making made: NewKey, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
+        if made.key.kind == .issuer { try await requireLevel(FeatureLevel.fleet, for: "an issuer of tokens", caller) }
         let done = try await submitCounting(.key(command), caller, needs: .admin, at: now())
         // Return the stored key, so that a retry gets the timestamps of the first attempt.
         return done.with(NewKey(key: service.keyRing().permits[made.key.id]?.key ?? made.key, secret: made.secret))
-    }
-
-    private static func problem(of grant: Grant) -> String? {
-        if grant.roles.isEmpty { return "it has no role" }
-        if grant.pattern == Grant.everywhere { return nil }
-        if !grant.roles.isDisjoint(with: [.sync, .monitor]) {
-            return "sync and monitor apply to all namespaces and can only be granted on ** (all namespaces)"
-        }
-        if grant.roles == .notify, !MessageRow.isInbox(grant.pattern) {
-            return "notify can only be granted on _messages/AGENT or _messages/**"
-        }
-        return Validation.namespacePattern(grant.pattern)
     }
 }
 

@@ -23,6 +23,7 @@ extension MemoryOperations {
         guard waitSeconds <= Self.feedWaitSecondsMax else {
             throw .invalid("wait must be 0 to \(Self.feedWaitSecondsMax) seconds")
         }
+        try check(requested.region.flatMap(Validation.region), of: "region")
         try await requireLevel(FeatureLevel.externalVectors, for: "the feed", caller)
         let page = try await readFeed(requested, caller)
         guard waitSeconds > 0, page.value.position.index == requested.after?.index, page.value.isEmpty else {
@@ -46,6 +47,7 @@ extension MemoryOperations {
             try reader.feed(query, cluster: cluster, nowNanoseconds: now.nanoseconds)
         }
         page.value.clusterName = await service.status().clusterID
+        page.value.fleet = service.fleet().map { ($0.map.root, $0.shards.map(\.name)) }
         return page
     }
 

@@ -4,6 +4,8 @@ import JSON
 public struct AgentCommand: CommandDefinition {
     static let number: UInt8 = 24
     static let featureLevel = FeatureLevel.baseline
+    /// The agent type under which an unregistered subscriber is registered.
+    public static let subscriberType = "ai:generic"
 
     public var agentID: String
     public var agentType: String
@@ -59,7 +61,5 @@ extension ApplyContext {
 enum AgentRow {
     static let namespace = "_agents"
     static let tag = "agent-registration"
-    /// The agent type under which an unregistered subscriber is registered.
-    static let subscriberType = "ai:generic"
     static func title(_ agent: String) -> String { "agent:\(agent)" }
 }

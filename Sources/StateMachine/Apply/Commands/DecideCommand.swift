@@ -127,13 +127,14 @@ extension ApplyContext {
         _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isFromPeer: Bool = false
     ) throws(StoreError) -> Outcome {
         let (queued, requestOptions) = try row.request()
-        if !isFromPeer, let refusal = try reauthorize(pending: queued) { return refusal }
+        if !isFromPeer, let refusal = try reauthorize(pending: queued, token: row.token()) { return refusal }
         options.replacesRank = requestOptions.replacesRank
         options.tierDefaultExpiry = Self.shifted(requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)
         options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
         let memoryID: String
         // The action is attributed to its requester, not to the approver.
         caller = queued.caller
+        auth.registration = .ofRequester(queued.caller)
         if let refusal = try refusal(ofApproving: queued.action, row, at: command.at) { return refusal }
         if case .store(let store) = queued.action, let condition = requestOptions.titleCondition {
             let holder = try titleHolder(store.namespace, store.title, at: command.at)
@@ -209,7 +210,7 @@ extension ApplyContext {
             _ = try restore(RestoreCommand(id: promote.id, at: at))
             return
         }
-        // A memory's version and `row.number` are both log indexes, so this tests whether the memory was written after
+        // A memory's version and `row.number` are both from the version clock, so this tests for a write after
         // the request. Imported pending actions have numbers below all versions.
         guard let target, target.version > UInt64(clamping: row.number) else { return }
         try saveToArchive(target, reason: "changed while an action waited for approval", at: at)

@@ -154,12 +154,6 @@ extension ApplyContext {
         }
     }
 
-    /// Whether the agent is registered, compared case-sensitively. An expired registration counts until it is
-    /// collected.
-    func isRegistered(_ agent: String) throws(StoreError) -> Bool {
-        try memory(namespace: AgentRow.namespace, title: AgentRow.title(agent)) != nil
-    }
-
     private func queue(_ command: GovernedCommand, namespace: String, target: Memory?) throws(StoreError) -> Outcome {
         // Nodes generate ids at random, so only a malicious proposer repeats one. That must not stop the cluster.
         let isTaken = try row("SELECT 1 FROM pending WHERE id = ?1", [.text(command.pendingID)]) { _ in true } ?? false
@@ -181,15 +175,16 @@ extension ApplyContext {
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
         if meta.hasLevel4Rules { options.write(to: &bytes) }
+        auth.permit?.token?.write(to: &bytes)
         try insert(
             .pending,
             PendingRow(
-                number: Int64(bitPattern: index), id: command.pendingID, action: command.action.kind,
+                number: Int64(bitPattern: version), id: command.pendingID, action: command.action.kind,
                 memoryID: target?.id, namespace: namespace, payload: payload.text, command: bytes.bytes,
                 requestedBy: command.caller, requestedAt: command.at, status: PendingRow.pending, decidedBy: nil,
                 decidedAt: nil, approvals: "[]"
             ).values)
-        try indexTitle(ofRequest: Int64(bitPattern: index))
+        try indexTitle(ofRequest: Int64(bitPattern: version))
         try record(.queued, id: command.pendingID, other: namespace)
         return .queued(pendingID: command.pendingID, memoryID: target?.id)
     }

@@ -85,14 +85,14 @@ extension ApplyContext {
         if let limit = try reachedSubscriptionLimit(of: command.caller) {
             return .refused(.tooManySubscriptions, detail: limit)
         }
-        if try !isRegistered(command.caller) {
+        if keepsRegistrations, try !isRegistered(command.caller) {
             let outcome = try registerAgent(
                 AgentCommand(
-                    agentID: command.caller, agentType: AgentRow.subscriberType, capabilities: [],
+                    agentID: command.caller, agentType: AgentCommand.subscriberType, capabilities: [],
                     id: command.agentRowID, at: command.at))
             guard case .stored = outcome else { return outcome }
         }
-        try insert(.subscriptions, Subscription(command, number: Int64(bitPattern: index)).values)
+        try insert(.subscriptions, Subscription(command, number: Int64(bitPattern: version)).values)
         subscriptionsCount += 1
         try tieToKey(subscription: command.id)
         // Start the cursor after this entry, so that neither earlier changes nor this entry's own are delivered.

@@ -1,0 +1,64 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// The routes for subtree rules. In a fleet, a change returns 202 while some shards have not committed it.
+enum SubtreeRoutes {
+    static let all = [
+        Route("GET", "/api/v2/subtrees", .admin, list, optionHeaders: .consistency),
+        Route("PUT", "/api/v2/subtrees", .admin, set, optionHeaders: .idempotency),
+        Route("DELETE", "/api/v2/subtrees", .admin, remove, optionHeaders: .idempotency),
+    ]
+    private static let policyFields = ["write", "promote", "delete", "approver", "attested"]
+
+    private static func list(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        let rules = try await call.operations.subtreeRules(call.caller)
+        return try await call.response(
+            ["count": .count(rules.value.count)], lists: ["subtrees": ListMember(rules.value) { document($0) }],
+            at: rules.stamp)
+    }
+
+    private static func set(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.strictFields(body: ["pattern", "governance", "regions"], needsBody: true)
+        // A null removes the value, so the body is read as it was sent.
+        let body = try JSONBody.json(call.request)
+        let governance = body["governance"]
+        if let other = governance?.objectValue?.members.first(where: { !policyFields.contains($0.key) }) {
+            throw APIFailure.badRequest(
+                "unknown field '\(Validation.shortened(other.key))' in governance, so nothing was done; "
+                    + "valid fields: \(policyFields.joined(separator: ", "))")
+        }
+        let regions = try body["regions"].map(names)
+        guard governance != nil || regions != nil else {
+            throw APIFailure.badRequest("give governance, regions or both")
+        }
+        let changed = try await call.operations.setSubtreeRule(
+            for: fields.requiredText("pattern"), governance: governance, regions: regions, call.caller)
+        return changed.response(200, document(changed.value.rule))
+    }
+
+    private static func remove(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["pattern"])
+        guard let pattern = try call.query.text("pattern") else { throw APIFailure.badRequest("pattern is required") }
+        let changed = try await call.operations.setSubtreeRule(
+            for: pattern, governance: .null, regions: [], call.caller)
+        return changed.response(
+            200, ["pattern": .string(changed.value.rule.pattern), "removed": .bool(changed.value.existed)])
+    }
+
+    private static func names(_ value: JSONValue) throws -> [String] {
+        if value.isNull { return [] }
+        guard let list = value.arrayValue, case let names = list.compactMap(\.stringValue), names.count == list.count
+        else { throw APIFailure.badRequest(#"regions must be a list of names, such as ["eu-west"]"#) }
+        return names
+    }
+
+    private static func document(_ rule: SubtreeRule) -> JSONValue {
+        [
+            "governance": rule.policy?.json ?? .null, "pattern": .string(rule.pattern),
+            "regions": .strings(rule.regions), "set_by": .nullable(rule.author),
+        ]
+    }
+}

@@ -1,0 +1,145 @@
+// Signed tokens: JSON Web Tokens with which agents authenticate without a stored key each.
+
+import JSON
+import Synchronization
+
+extension Token {
+    /// The value that the optional claim `aud` must have or list.
+    private static let audience: JSONValue = "mneme"
+    /// How far an issuer's clock may be ahead for `nbf`. `exp` has no such tolerance, so a token never outlives it.
+    private static let skewSeconds: Int64 = 60
+
+    /// Reads the claims of a token whose signature is valid.
+    init(claims: JSONObject, nowNanoseconds: Int64) throws(OperationError) {
+        guard let agent = claims["sub"]?.stringValue else { throw .invalid("it needs the agent's id in sub") }
+        guard let expiry = try Self.time("exp", in: claims) else { throw .invalid("it needs an expiry in exp") }
+        guard let grants = claims["grants"]?.arrayValue else { throw .invalid("it needs a list in grants") }
+        if let start = try Self.time("nbf", in: claims),
+            start > Timestamp.adding(seconds: Self.skewSeconds, to: nowNanoseconds)
+        {
+            throw .invalid("it is not valid before \(Timestamp.text(nanoseconds: start))")
+        }
+        if let named = claims["aud"], !(named.arrayValue ?? [named]).contains(Self.audience) {
+            throw .invalid("its aud must be or list \(Self.audience.text)")
+        }
+        self.init(agentID: agent, grants: try grants.map(Grant.init(json:)), expiryNanoseconds: expiry)
+        try validate()
+    }
+
+    private func validate() throws(OperationError) {
+        try check(Validation.permanentAgentID(agentID))
+        try Grant.validate(grants)
+    }
+
+    /// Returns the text of this token, signed by an issuer.
+    public func signed(with privateKey: [UInt8]) throws -> String {
+        try validate()
+        let claims: JSONValue = [
+            "aud": Self.audience, "exp": .integer(expiryNanoseconds / 1_000_000_000),
+            "grants": .array(grants.map(\.json)), "sub": .string(agentID),
+        ]
+        let issuer = KeyID(hash: try Ed25519.publicKey(of: privateKey))
+        let text = try JSONWebToken.signing(claims, keyID: issuer.description, with: privateKey)
+        guard text.utf8.count <= JSONWebToken.bytesMax else {
+            throw OperationError.invalid("a token has at most \(JSONWebToken.bytesMax) bytes; use fewer grants")
+        }
+        return text
+    }
+
+    private static func time(_ name: String, in claims: JSONObject) throws(OperationError) -> Int64? {
+        guard let value = claims[name] else { return nil }
+        // The upper bound, in the year 2255, catches a time in milliseconds, which would never pass.
+        guard let seconds = value.doubleValue, (0...9e9).contains(seconds) else {
+            throw .invalid("its \(name) must be a number of seconds since 1970")
+        }
+        return Int64(seconds) * 1_000_000_000 + Int64(seconds.truncatingRemainder(dividingBy: 1) * 1e9)
+    }
+}
+
+/// The most recently used tokens, by the hash of their text, because verifying a signature costs as much as a write.
+final class VerifiedTokens: Sendable {
+    static let generationMax = 4_096
+
+    private let generations = Mutex((young: [[UInt8]: Credential](), old: [[UInt8]: Credential]()))
+
+    var count: Int { generations.withLock { $0.young.count + $0.old.count } }
+
+    /// Returns the credential of a known token, or else the result of `verify`, which is kept.
+    func credential(
+        of text: String, verify: () throws(OperationError) -> Credential?
+    ) throws(OperationError) -> Credential? {
+        let hash = SHA256Digest.of(Array(text.utf8))
+        var found = generations.withLock { $0.young[hash] ?? $0.old[hash] }
+        if found == nil { found = try verify() }
+        guard let found else { return nil }
+        generations.withLock {
+            if $0.young.count >= Self.generationMax { $0 = ([:], $0.young) }
+            $0.young[hash] = found
+        }
+        return found
+    }
+}
+
+extension MemoryOperations {
+    /// Returns the permit of the first token whose issuer is in `ring`. Any other token may be meant for a proxy.
+    /// - Throws: An authentication failure that says what is wrong with that token.
+    func tokenPermit(_ credentials: Credentials, in ring: KeyRing) throws(OperationError) -> Permit? {
+        for text in credentials.secrets {
+            do throws(OperationError) {
+                let credential = try verifiedTokens.credential(of: text) { () throws(OperationError) in
+                    try verify(text, in: ring)
+                }
+                if let credential { return try activePermit(for: credential, in: ring) }
+            } catch {
+                guard case .invalid(let problem) = error.reason else { throw error }
+                throw OperationError(.notAdmitted, cause: .refused(.notAdmitted, detail: "token refused: \(problem)"))
+            }
+        }
+        return nil
+    }
+
+    private func verify(_ text: String, in ring: KeyRing) throws(OperationError) -> Credential? {
+        guard let sent = JSONWebToken(text), let name = (sent.header["kid"] ?? sent.claims["iss"])?.stringValue,
+            let id = [UInt8](hexadecimal: name, count: 8), let issuer = ring.permits[KeyID(hash: id)],
+            issuer.key.kind == .issuer
+        else { return nil }
+        let problem: String?
+        do { problem = try sent.signatureProblem(by: issuer.key.hash) } catch {
+            throw OperationError(.failed(error.description))
+        }
+        try check(problem)
+        if let claimed = sent.claims["iss"], claimed != .string(name) {
+            throw .invalid("its iss must be the id of its issuer's key, \(issuer.id), or be left out")
+        }
+        var credential = Credential(.key(issuer.id))
+        let token = try Token(claims: sent.claims, nowNanoseconds: now().nanoseconds)
+        guard issuer.key.issues(for: token.agentID) else {
+            throw .invalid("its issuer signs for '\(issuer.key.agentID)', but its sub is '\(token.agentID)'")
+        }
+        credential.token = token
+        return credential
+    }
+
+    private func activePermit(for credential: Credential, in ring: KeyRing) throws(OperationError) -> Permit {
+        let now = now().nanoseconds
+        if let end = credential.token?.expiryNanoseconds, end <= now {
+            throw .invalid("it expired at \(Timestamp.text(nanoseconds: end)); get a new one")
+        }
+        guard let permit = ring.permit(for: credential), permit.key.isActive(at: now) else {
+            throw .invalid("its issuer's key \(credential.kind.name) has expired or was revoked")
+        }
+        return permit
+    }
+}
+
+extension Credentials {
+    /// Whether a secret has the form of a token for Mneme, whoever signed it.
+    var hasToken: Bool { secrets.contains { JSONWebToken($0)?.claims["grants"] != nil } }
+
+    /// The explanation for a refused secret that begins as a JSON Web Token does.
+    var unknownTokenText: String {
+        guard secrets.contains(where: { $0.hasPrefix("eyJ") }) else { return "" }
+        return "token refused: it must be a JWT of at most \(JSONWebToken.bytesMax) bytes "
+            + "whose kid is the id of an issuer in 'mneme keys list'"
+    }
+}

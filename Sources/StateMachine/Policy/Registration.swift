@@ -1,0 +1,71 @@
+// Whether an agent is registered, which `write: registered` and votes depend on.
+//
+// Registrations are memories in `_agents`, which only the root of a fleet has. Another shard refuses a command whose
+// outcome depends on one, and the node proposes it again with the root's answer. No other write waits for the root.
+
+/// What a shard other than the root knows about the agent behind the command being applied.
+struct RemoteRegistration {
+    var agent: String?
+    /// Nil if the root was not asked.
+    var isRegistered: Bool?
+    /// Whether a policy has needed the answer that is missing.
+    var wasMissed = false
+
+    /// The requester of a pending action, whose registration was checked when the action was queued.
+    static func ofRequester(_ agent: String) -> Self { Self(agent: agent, isRegistered: true) }
+}
+
+extension ApplyContext {
+    var keepsRegistrations: Bool { fleet?.isRoot ?? true }
+
+    /// Whether the agent is registered, compared case-sensitively. An expired registration counts until it is
+    /// collected.
+    func isRegistered(_ agent: String) throws(StoreError) -> Bool {
+        if keepsRegistrations { return try memory(namespace: AgentRow.namespace, title: AgentRow.title(agent)) != nil }
+        guard auth.registration.agent.hasSameBytes(as: agent) else { return false }
+        if auth.registration.isRegistered == nil { auth.registration.wasMissed = true }
+        return auth.registration.isRegistered ?? false
+    }
+
+    /// Returns the outcome of `execute`, or `registrationUnknown` if the root's answer could change it.
+    func unlessRegistrationIsMissed(
+        by command: Command, _ execute: () throws(StoreError) -> Outcome
+    ) throws(StoreError) -> Outcome {
+        guard !keepsRegistrations, auth.registration.agent != nil, auth.registration.isRegistered == nil else {
+            return try execute()
+        }
+        let unknown = Outcome.refused(.registrationUnknown, detail: "")
+        if try writesSomeRowsThatNeedRegistration(command) { return unknown }
+        let outcome = try execute()
+        switch outcome {
+        case .denied, .refused(.voterUnknown, _): return auth.registration.wasMissed ? unknown : outcome
+        default: return outcome
+        }
+    }
+
+    /// Other commands are denied as a whole. These would write the other rows, and so could not be proposed again.
+    private func writesSomeRowsThatNeedRegistration(_ command: Command) throws(StoreError) -> Bool {
+        switch command {
+        case .storeBatch, .mergeRows, .fullImport, .signedImport:
+            guard hasPolicies else { return false }
+            for namespace in command.footprint.namespaces {
+                let levels = try policies(over: storedSpelling(namespace)).flatMap {
+                    ActionKind.allCases.map($0.rules.level)
+                }
+                if levels.contains(.registered) { return true }
+            }
+            return false
+        default: return false
+        }
+    }
+}
+
+extension StoreReader {
+    /// Whether apply would find the agent registered in this state.
+    public func isRegistered(_ agent: String) throws(StoreError) -> Bool {
+        try database.row(
+            "SELECT 1 FROM memories WHERE namespace = ?1 AND title = ?2",
+            [.text(AgentRow.namespace), .text(AgentRow.title(agent))]
+        ) { _ in true } ?? false
+    }
+}
