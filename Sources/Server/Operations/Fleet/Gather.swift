@@ -85,6 +85,7 @@ extension MemoryOperations {
         var pause = Duration.milliseconds(5)
         var asking = caller
         asking.waitMillisecondsMax = min(caller.waitMillisecondsMax, Self.partMillisecondsMax)
+        var isFirstRound = true
         while true {
             guard let map = fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
             var parts: [ShardPart<Call.Reply>] = []
@@ -102,9 +103,11 @@ extension MemoryOperations {
             // The key may have been revoked here while the other shards were reading.
             try reauthenticate(caller)
             if missing.isEmpty { return parts }
-            // A shard that was asked by an outdated map may no longer be needed.
+            // A shard that was asked by an outdated map may no longer be needed, even if it has used up the time.
             let hasNewerMap = fleetMap()?.version != map.version
-            if isMoving || hasNewerMap, ContinuousClock.now + pause < deadline, !Task.isCancelled {
+            let hasTime = ContinuousClock.now + pause < deadline || (hasNewerMap && isFirstRound)
+            isFirstRound = false
+            if isMoving || hasNewerMap, hasTime, !Task.isCancelled {
                 // A cancelled task only skips the pause.
                 if !hasNewerMap { try? await Task.sleep(for: pause) }
                 pause = min(pause * 2, .milliseconds(200))
