@@ -36,7 +36,8 @@ final class LocalService: MemoryService {
     ///   - featureLevel: The feature level of the simulated cluster.
     ///   - vectorModel: The model whose vectors recall uses, or nil for none.
     init(
-        featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil, options: StoreOptions = StoreOptions(),
+        featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil,
+        options: StoreOptions = StoreOptions(),
         identity: UInt64 = 1
     ) throws {
         self.identity = identity

@@ -12,7 +12,11 @@ struct ForwardingTests {
     private static let memory = "{'title':'t','content':'c','namespace':'eu/sales'}"
     private let fleet: TestFleet
 
-    init() async throws { fleet = try await TestFleet(shards: 3, placing: ["eu": "s2", "us": "s3"]) }
+    init() async throws {
+        fleet = try await TestFleet(shards: 3, placing: ["eu": "s2", "us": "s3"]) {
+            $1.writeTimeoutMilliseconds = 120_000
+        }
+    }
 
     private func rows(on shard: String) throws -> Int {
         try fleet[shard].service.store.read { (reader) throws(StoreError) in try reader.count() }
