@@ -36,7 +36,8 @@ private struct ItemSource {
         countSQL = "SELECT count(*) FROM \(table) WHERE \(namespace) = ?1"
         // A name has several rows in some tables. Elsewhere DISTINCT would make SQLite sort all remaining keys.
         keysSQL = """
-            SELECT \(position == namespace ? "DISTINCT" : "") \(position), \(id) FROM \(table) WHERE \(namespace) = ?1 AND \(position) >= ?2
+            SELECT \(position == namespace ? "DISTINCT" : "") \(position), \(id) FROM \(table)
+            WHERE \(namespace) = ?1 AND \(position) >= ?2
             AND (\(position) > ?2 OR \(id) >= ?3) AND \(condition) ORDER BY 1, 2
             """
     }
