@@ -38,9 +38,13 @@ public struct RootDownNemesis: Nemesis {
         for nodeIndex in root { try await mneme.nodes[nodeIndex].kill() }
         let others = root.upperBound..<mneme.nodes.count
         let namespaces = mneme.shardNames.dropFirst().map(FleetWorkload.home)
-        for nodeIndex in others {
-            for namespace in namespaces { try await Self.requireService(in: namespace, through: nodeIndex, bed) }
+        let failures = await withTaskGroup(of: String?.self) { group in
+            for nodeIndex in others {
+                for namespace in namespaces { group.addTask { await Self.probe(namespace, through: nodeIndex, bed) } }
+            }
+            return await group.reduce(into: [String]()) { if let failure = $1 { $0.append(failure) } }
         }
+        if let failure = failures.first { throw HarnessError(failure, isFinding: !Task.isCancelled) }
         return InjectedFault(nodes: Array(root)) { () async throws(HarnessError) in
             for nodeIndex in root { try await mneme.start(nodeIndex) }
             return ["writes": .integer(Int64(others.count * namespaces.count))]
@@ -48,19 +52,18 @@ public struct RootDownNemesis: Nemesis {
     }
 
     /// The client retries for 20 s, because the shards may still be recovering from the previous fault.
-    private static func requireService(
-        in namespace: String, through nodeIndex: Int, _ bed: TestBed
-    ) async throws(HarnessError) {
+    /// - Returns: What failed, or nil.
+    private static func probe(_ namespace: String, through nodeIndex: Int, _ bed: TestBed) async -> String? {
         let client = bed.client(of: [nodeIndex])
         let memory = JSONObject([("title", "probe"), ("content", "no root"), ("namespace", .string(namespace))])
         do throws(ClientError) {
             let id = try await client.document("POST", "/api/v1/memories", body: memory)["id"]?.stringValue ?? ""
             _ = try await client.document("GET", "/api/v1/memories/\(id)")
             _ = try await client.document("GET", "/api/v1/memories?namespace=\(namespace)")
+            return nil
         } catch {
-            throw HarnessError(
-                "with the root shard stopped, \(bed.database.name(of: nodeIndex)) did not serve \(namespace): \(error)",
-                isFinding: error != .cancelled)
+            return
+                "with the root shard stopped, \(bed.database.name(of: nodeIndex)) did not serve \(namespace): \(error)"
         }
     }
 }

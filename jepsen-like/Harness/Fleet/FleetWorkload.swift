@@ -19,8 +19,8 @@ public struct FleetWorkload: Workload {
     static let narrowSubtree = "east/a"
     static let keptPerNamespace = 3
     private static let patterns = ["east", "west", "east/a", "west/b", "east/a/kept"]
-    private static let buckets = [nil, nil, nil, "0-127", "128-255"]
-    private static let movePauseMilliseconds = 1_000.0
+    private static let buckets = [nil, nil, nil, nil, nil, nil, "0-127", "128-255"]
+    private static let movePauseMilliseconds = 500.0
     /// The time for which the operator follows one move. A longer move goes on, and must end before the run does.
     private static let moveLimit = Duration.seconds(60)
 
@@ -103,7 +103,7 @@ public struct FleetWorkload: Workload {
         )
         let abortDelay = worker.rng.chance(1, of: 5) ? worker.rng.exponentialDelay(meanMilliseconds: 60) : nil
         let nodeIndices = mneme.nodes.indices.shuffled(using: &worker.rng)
-        let fleet = FleetClient(worker.bed.client(of: nodeIndices))
+        let fleet = FleetClient(worker.bed.client(of: nodeIndices, within: moveLimit))
         let input: JSONValue = [.string(pattern), range.map(JSONValue.string) ?? .null, .string(shard)]
         let result = await worker.perform("move", input, named: mneme.name(of: nodeIndices[0])) {
             do throws(ClientError) {

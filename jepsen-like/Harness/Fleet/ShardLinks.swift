@@ -32,10 +32,11 @@ extension MnemeDatabase {
 
 extension TestBed {
     /// Returns a client that tries these nodes in turn, with the administrator's key once that exists.
-    func client(of nodeIndices: some Sequence<Int>) -> MemoryClient {
+    func client(of nodeIndices: some Sequence<Int>, within limit: Duration = .seconds(20)) -> MemoryClient {
         let key = IssuedKey.administrator(of: self)?.secret
-        return MemoryClient(
-            endpoints: nodeIndices.map(database.endpoint),
-            options: ClientOptions(apiKey: key, attemptTimeoutMilliseconds: 5_000, givesUpWhenNobodyListens: false))
+        let options = ClientOptions(
+            apiKey: key, attemptTimeoutMilliseconds: 5_000, callTimeoutMilliseconds: limit.milliseconds,
+            givesUpWhenNobodyListens: false)
+        return MemoryClient(endpoints: nodeIndices.map(database.endpoint), options: options)
     }
 }
