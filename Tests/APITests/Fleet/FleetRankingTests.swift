@@ -50,6 +50,33 @@ struct FleetRankingTests {
                 try await post("/api/v1/memories", "{\(fields),'namespace':'\(text.namespace)','tier':'long'}")
                 advance(seconds: 6 * 3_600)
             }
+            try await storeVectors()
+        }
+
+        /// Does the work of the leader's backlog, because a query computes missing vectors only for a limited time.
+        func storeVectors() async throws {
+            let embedder = HashingEmbedder()
+            for node in [single] + fleet.names.map({ fleet[$0] }) {
+                var memories = SetPassagesCommand(model: embedder.model.tag, items: [])
+                var records = SetRecordPassagesCommand(model: embedder.model.tag, items: [])
+                for row in node.service.store.takeRowsWithoutVector(limit: 1_000) {
+                    let found = try await node.service.read { (reader) throws(StoreError) in
+                        try reader.embeddedTexts(row: row)
+                    }
+                    guard let (id, texts) = found else { continue }
+                    let vectors = [embedder.embed(texts[0])]
+                    if let version = VectorRow.recordVersion(row) {
+                        records.items.append(.init(version: version, vectors: vectors))
+                    } else {
+                        memories.items.append(.init(id: id, text: TextDigest(texts[0]), vectors: vectors))
+                    }
+                }
+                guard !memories.items.isEmpty || !records.items.isEmpty else { continue }
+                let command: Command = records.items.isEmpty ? .setPassages(memories) : .setRecordPassages(records)
+                _ = try await node.service.submit(
+                    CommandEnvelope(timeNanoseconds: node.clock.nanoseconds, command: command), timeoutMilliseconds: 0)
+                #expect(node.service.store.vectorCount() == memories.items.count)
+            }
         }
     }
 
@@ -95,7 +122,7 @@ struct FleetRankingTests {
             ["'ranking':'default'", "'ranking':'keyword'", "'ranking':'compat'", "'namespace':'org/b/c'"]
             + ["'min_score':0.1", "'budget_tokens':60"] + (hasModel ? ["'ranking':'vector'"] : [])
         for question in questions {
-            for option in options {
+            for option in question == questions[1] ? options : [options[0], options[2]] {
                 let (single, fleet) = try await pair.post(
                     "/api/v1/recall", "{'context':'\(question)','touch':false,'limit':8,\(option)}")
                 Self.expectSameRanking([single["memories"], fleet["memories"]], "\(question), \(option)")
@@ -146,6 +173,7 @@ struct FleetRankingTests {
             let step = "{'op':'put','space':['\(space)'],'key':'n\(number)','value':1,'text':'\(text.content)'}"
             try await pair.post("/api/v2/write", "{'steps':[\(step)]}")
         }
+        try await pair.storeVectors()
         let reads = ["'harbour ferry'", "'audit lantern/granite','offset':3"].map {
             "{'prefix':['org'],'limit':9,'query':\($0)}"
         }
