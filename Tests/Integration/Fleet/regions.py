@@ -10,12 +10,13 @@ import contextlib
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -71,7 +72,6 @@ class Region:
     ports: list[int]
     issuer_id: str = ""
     issuer: Ed25519PrivateKey | None = None
-    pids: list[int] = field(default_factory=list)
 
     @property
     def advertised(self) -> list[str]:
@@ -86,6 +86,7 @@ class Region:
 class Fleet:
     def __init__(self, directory: Path, base_port: int, nodes: int) -> None:
         self.directory = directory
+        self.processes: list[subprocess.Popen[bytes]] = []
         self.regions = [
             Region(name, [base_port + number * nodes + node for node in range(nodes)])
             for number, name in enumerate(SHARDS)
@@ -108,11 +109,12 @@ class Fleet:
                 process = subprocess.Popen(command, env=self.environment, stdout=subprocess.DEVNULL)
                 stack.enter_context(process)
                 stack.callback(process.terminate)
-                region.pids.append(process.pid)
+                self.processes.append(process)
 
     async def mneme(self, *words: str, attempts: int = 1) -> str:
         """Runs a command while the proxies go on working."""
         for _ in range(attempts):
+            check(all(process.poll() is None for process in self.processes), "a node has stopped; see its error above")
             done = await asyncio.to_thread(
                 subprocess.run, [MNEME, *words], env=self.environment, cwd=self.directory, capture_output=True,
                 text=True)
@@ -141,7 +143,7 @@ class Fleet:
             region.issuer = key
 
     def resident_megabytes(self) -> int:
-        pages = (int(Path(f"/proc/{pid}/statm").read_text().split()[1]) for r in self.regions for pid in r.pids)
+        pages = (int(Path(f"/proc/{process.pid}/statm").read_text().split()[1]) for process in self.processes)
         return max(pages) * os.sysconf("SC_PAGE_SIZE") >> 20
 
 
@@ -204,8 +206,14 @@ def percentile(latencies: Sequence[float], share: float) -> float:
 
 async def run(fleet: Fleet, options: argparse.Namespace) -> None:
     link = Link(options.delay_ms / 1000)
-    proxies = [await link.listen(port + 200, port) for region in fleet.regions for port in region.ports]
-    await fleet.configure()
+    with contextlib.ExitStack() as stack:
+        for port in (port for region in fleet.regions for port in region.ports):
+            stack.callback((await link.listen(port + 200, port)).close)
+        await fleet.configure()
+        await report(fleet, link, options)
+
+
+async def report(fleet: Fleet, link: Link, options: argparse.Namespace) -> None:
     residents = range(options.agents // 2)
     print("| request | agents of | asked in | requests | a second | median ms | 90 % ms | 99 % ms |")
     print("|---|---|---|---:|---:|---:|---:|---:|")
@@ -228,8 +236,6 @@ async def run(fleet: Fleet, options: argparse.Namespace) -> None:
     keys = json.loads(await fleet.mneme("keys", "list", "--json"))["count"]
     print(f"\n{2 * len(residents)} agents found their own memory and no other, with {keys} stored keys. "
           f"The largest node uses {fleet.resident_megabytes()} MB.")
-    for proxy in proxies:
-        proxy.close()
 
 
 def main() -> None:
@@ -242,6 +248,7 @@ def main() -> None:
     options = parser.parse_args()
     if options.agents < 2 or options.clients < 1:
         parser.error("there must be at least two agents and one client")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     with contextlib.ExitStack() as stack:
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="mneme-regions-"))
         fleet = Fleet(Path(directory), options.base_port, options.nodes)
