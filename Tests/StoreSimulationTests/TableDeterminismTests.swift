@@ -70,7 +70,7 @@ import Testing
         #expect(kinds.count == 66, "the log holds \(kinds.sorted())")
 
         let (_, reference) = try Self.machine()
-        var outcomes: Set<String> = []
+        var (outcomes, refusals) = (Set<String>(), Set<Refusal>())
         var next = 0
         var random = SplitMix64(seed: 7)
         let middle = log.count / 2
@@ -78,13 +78,16 @@ import Testing
         while next < log.count {
             let end = min(log.count, next < middle ? min(middle, next + 200) : next + 200)
             for bytes in try reference.apply(Array(log[next..<end])) {
-                outcomes.insert(String("\(try OutcomeCodec.decode(bytes))".prefix { $0 != "(" }))
+                let outcome = try OutcomeCodec.decode(bytes)
+                outcomes.insert(String("\(outcome)".prefix { $0 != "(" }))
+                if case .refused(let refusal, _) = outcome { refusals.insert(refusal) }
             }
             next = end
             // The third store is initialized from a snapshot of the first.
             if next == middle { try Self.send(reference, to: late) }
         }
         #expect(outcomes.count >= 20, "outcomes met: \(outcomes.sorted())")
+        #expect(refusals.isSuperset(of: [.frozen, .elsewhere]))
 
         let disk = MemoryDisk()
         var (home, other) = try Self.machine(disk)
