@@ -134,6 +134,7 @@ final class SignalingService: MemoryService {
     }
     func featureLevel() -> UInt16 { base.featureLevel() }
     func keyRing() -> KeyRing { base.keyRing() }
+    func fleet() -> FleetState? { base.fleet() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
     func enqueueTouch(ids: [String], by recaller: RecallCaller) { base.enqueueTouch(ids: ids, by: recaller) }
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp {

@@ -42,6 +42,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { base.observeChanges(observer) }
     func lastLeaseChange() -> UInt64? { base.lastLeaseChange() }
     func keyRing() -> KeyRing { base.keyRing() }
+    func fleet() -> FleetState? { base.fleet() }
+    func sites() -> Sites { base.sites() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
     func enqueueTouch(ids: [String], by recaller: RecallCaller) { base.enqueueTouch(ids: ids, by: recaller) }
     func readBarrier(

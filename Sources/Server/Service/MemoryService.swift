@@ -1,7 +1,7 @@
 import StateMachine
 
 /// How up to date a read must be.
-public enum Consistency: Hashable, Sendable {
+public enum Consistency: Hashable, Sendable, Codable {
     case linearizable
     /// Linearizable, but skips the quorum round trip while the leader holds a leader lease.
     case lease
@@ -24,7 +24,7 @@ public struct ReadStamp: Hashable, Sendable {
 }
 
 /// How many federated stores have a committed write, compared with the number required.
-public struct QuorumStatus: Hashable, Sendable {
+public struct QuorumStatus: Hashable, Sendable, Codable {
     /// The number of stores that have the write, including this one.
     public var got: Int
     public var needed: Int
@@ -44,6 +44,8 @@ public struct Committed: Hashable, Sendable {
     public var index: UInt64
     /// The federation quorum status. Nil if this cluster has no peers or does not wait for them.
     public var quorum: QuorumStatus?
+    /// After a change of a fleet's settings, the shards that have not confirmed it.
+    public var pendingShards: [String] = []
     public init(outcome: Outcome, index: UInt64) {
         self.outcome = outcome
         self.index = index
@@ -51,7 +53,7 @@ public struct Committed: Hashable, Sendable {
 }
 
 /// Why `MemoryService` could not serve a read or a write.
-public enum ServiceError: Error, Hashable, Sendable {
+public enum ServiceError: Error, Hashable, Sendable, Codable {
     /// No leader can accept the request, and nothing was written. HTTP 503 with Retry-After.
     case unavailable(reason: String)
     /// Too many requests are queued, and nothing was written. HTTP 503 with Retry-After.
@@ -160,6 +162,11 @@ public protocol MemoryService: Sendable {
     func lastLeaseChange() -> UInt64?
     /// Returns this node's view of the API keys, which is at least as recent as any row read earlier.
     func keyRing() -> KeyRing
+    /// Returns what this shard knows about its fleet, which is at least as recent as any row read earlier. It is nil
+    /// outside a fleet.
+    func fleet() -> FleetState?
+    /// Returns where this cluster's nodes run.
+    func sites() -> Sites
     /// Returns this node's state digest after each of the most recently applied entries.
     func recentDigests() -> [RecentDigests.Entry]
     /// Queues an access count update for recalled memories and returns at once. The update is dropped if there is no
@@ -199,6 +206,8 @@ extension MemoryService {
 
     public func lastLeaseChange() -> UInt64? { nil }
     public func clusterIdentity() -> UInt64 { 0 }
+    public func fleet() -> FleetState? { nil }
+    public func sites() -> Sites { Sites() }
     public func observeChanges(_ observer: @escaping @Sendable () -> Void) {}
 
     /// Runs `body` on the pinned read if there is one, and as an ordinary read otherwise.

@@ -62,7 +62,7 @@ extension ApplyContext {
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settleDeliveries, .setVectors,
             .recordProgress,
             .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .model,
-            .retention, .capacity, .trimHistory:
+            .retention, .capacity, .trimHistory, .fleet:
             return nil
         }
     }

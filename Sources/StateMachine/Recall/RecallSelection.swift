@@ -9,7 +9,7 @@ extension StoreReader {
     func markSuperseded(
         _ hits: inout [RecallHit], _ query: RecallQuery, now: String
     ) throws(StoreError) -> [String: RecallHit] {
-        let visibility = VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces)
+        let visibility = visibilityScope(from: query.asAgent)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var single = query
         single.limit = 1

@@ -76,7 +76,7 @@ extension StoreReader {
         _ query: RecallQuery, atLeast minScore: Double, _ view: RecallView, now: String
     ) throws(StoreError) -> [RecallHit] {
         let relevance = Relevance(of: query.context, database.segmenter)
-        let visibility = VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces)
+        let visibility = visibilityScope(from: query.asAgent)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var wide = query
         wide.limit = max(query.limit, Self.relevantCandidatesMin)

@@ -137,6 +137,8 @@ final class ReplicatedMemoryService: MemoryService {
 
     func lastLeaseChange() -> UInt64? { store.lastLeaseChange() }
     func keyRing() -> KeyRing { store.keyRing() }
+    func fleet() -> FleetState? { store.fleet() }
+    func sites() -> Sites { store.sites() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
     /// Waits for the cluster to reach a feature level. That takes a few heartbeats after a bootstrap or an upgrade.
