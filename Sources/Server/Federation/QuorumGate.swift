@@ -56,7 +56,7 @@ extension Command {
         case .erase, .removeRequest, .reportScrub, .retention, .capacity, .trimHistory: false
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
             .unsubscribe, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime, .mergeRows,
-            .migrateRows, .fullImport, .signedImport, .key, .signer, .setPassages, .model:
+            .migrateRows, .fullImport, .signedImport, .key, .signer, .setPassages, .model, .fleet:
             false
         }
     }

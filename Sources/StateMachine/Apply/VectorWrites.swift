@@ -77,7 +77,7 @@ extension ApplyContext {
     }
 
     /// Returns the memory's row number, or nil if it was deleted or its text has changed. Changed text is embedded
-    /// separately.
+    /// separately. A frozen or hidden row takes vectors too, because the backlog offers them only once.
     func row(id: String, holding text: TextDigest) throws(StoreError) -> Int64? {
         guard let found = try memory(id: id) else { return nil }
         return TextDigest(title: found.memory.title, content: found.memory.content) == text ? found.row : nil

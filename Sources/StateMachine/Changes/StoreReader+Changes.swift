@@ -32,7 +32,7 @@ extension StoreReader {
         let found = try database.rows(
             """
             SELECT \(database.changeColumns(before: onlyAnnounced ? "NULL" : "before")) FROM changes
-            WHERE number > ?1 \(onlyAnnounced ? "AND detail = '\(Change.announced)'" : "")
+            WHERE number > ?1 AND \(onlyAnnounced ? "detail = '\(Change.announced)'" : Change.isNotCopySQL)
             \(includesRecords ? "" : "AND NOT \(Change.isOfRecordSQL)") ORDER BY number LIMIT ?2
             """, [.integer(start), .integer(limit)]
         ) { statement throws(StoreError) in try Change(statement) }
@@ -240,6 +240,7 @@ extension Change {
         title = statement.optionalText(9)
         place = Place(statement, at: 10)
         otherPlace = Place(statement, at: 12)
+        if !statement.isNull(14) { clockVersion = UInt64(bitPattern: statement.int64(14)) }
         let bytes = statement.blob(8)
         guard !bytes.isEmpty else { return }
         var reader = ByteReader(bytes)

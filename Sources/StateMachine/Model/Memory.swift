@@ -3,7 +3,7 @@
 // These are plain values that never read a clock, generate an id or access the database.
 
 /// Lifetime class of a memory. Raw values are part of the command encoding.
-public enum Tier: UInt8, Sendable, CaseIterable {
+public enum Tier: UInt8, Sendable, CaseIterable, Codable {
     case short = 0
     case mid = 1
     case long = 2
@@ -32,7 +32,7 @@ public enum Tier: UInt8, Sendable, CaseIterable {
 
 /// A stored memory: the 15 fields of the API's JSON object, plus `version`. Timestamps are RFC 3339 text, stored
 /// verbatim.
-public struct Memory: Hashable, Sendable {
+public struct Memory: Hashable, Sendable, Codable {
     public var id: String
     public var tier: Tier
     public var namespace: String

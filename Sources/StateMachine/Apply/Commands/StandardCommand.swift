@@ -128,7 +128,7 @@ extension ApplyContext {
         var memory = existing.memory
         memory.metadata = merged
         memory.updatedAt = later(command.at, than: memory.updatedAt)
-        memory.version = index
+        memory.version = version
         try write(memory, over: existing)
     }
 

@@ -84,7 +84,7 @@ extension ApplyContext {
         {
             return refusal
         }
-        guard standardsCount > 0 || needsAuthorization else { return try store(command) }
+        guard hasPolicies || needsAuthorization else { return try store(command) }
         let author = MetadataFields(metadata: command.metadata).agentID
         let agent = (meta.hasLevel4Rules ? caller ?? author : author ?? caller) ?? ""
         switch try evaluate(command, in: command.namespace, by: agent) {
@@ -123,7 +123,7 @@ extension ApplyContext {
         }
         if let held { return try store(command, over: held) }
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
-        let memory = command.memory(version: index)
+        let memory = command.memory(version: version)
         // A revert stores a deleted memory under its own id.
         if meta.hasLevel9Rules { try revive(memory.id) }
         try insert(memory)
@@ -164,7 +164,7 @@ extension ApplyContext {
         if meta.hasLevel3Rules {
             merged.metadata = MetadataFields.keepingPolicy(of: existing.metadata, in: merged.metadata)
         }
-        merged.version = index
+        merged.version = version
         if meta.hasLevel4Rules {
             let writer = caller ?? MetadataFields(metadata: command.metadata).agentID
             merged.metadata = Authorship.metadata(of: merged, over: existing, by: writer)

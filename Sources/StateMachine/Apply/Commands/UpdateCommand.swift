@@ -145,7 +145,7 @@ extension ApplyContext {
             updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller)
         }
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
-        updated.version = index
+        updated.version = version
         updated = try sealed(updated, over: existing.memory)
         try write(updated, over: existing)
         return .updated(updated)
@@ -178,7 +178,7 @@ extension ApplyContext {
     /// Checks a move to another namespace as a store there. Below feature level 9 an update cannot be queued, so a move
     /// that needs approval is denied.
     private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
-        guard meta.hasLevel3Rules, standardsCount > 0,
+        guard meta.hasLevel3Rules, hasPolicies,
             !namespace.hasSameBytes(as: memory.namespace)
         else { return nil }
         let author = caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""
