@@ -149,14 +149,14 @@ import Testing
         var capacity = CapacityCommand()
         capacity.streamChanges = 1_000
         var (now, links, vectors) = (Int64(0), 0, 0)
-        for step in 1...1_500 {
+        for step in 1...1_800 {
             let envelope = workload.next()
             now = max(now, envelope.timeNanoseconds)
             try apply(.command, CommandCodec.encode(envelope))
             let ids = try store.read { (reader) throws(StoreError) in
                 try reader.headers(afterRow: 0, limit: 100).map(\.id)
             }
-            let command = step == 1_450 ? .capacity(capacity) : Self.command(among: ids, now: now, &random)
+            let command = step == 1_700 ? .capacity(capacity) : Self.command(among: ids, now: now, &random)
             try apply(.command, CommandCodec.encode(CommandEnvelope(timeNanoseconds: now, command: command)))
             for index in followers.indices {
                 if followers[index].pause < .max, random.next(below: 500) == 0 {
@@ -167,7 +167,7 @@ import Testing
                     let clock = Timestamp.adding(seconds: -Int64(random.next(below: 5)), to: now)
                     try followers[index].readPage(store, limit: 1 + random.next(below: 6), now: clock)
                 }
-                guard step.isMultiple(of: 50), followers[index].pause < .max || [50, 1_500].contains(step) else {
+                guard step.isMultiple(of: 50), followers[index].pause < .max || [50, 1_800].contains(step) else {
                     continue
                 }
                 repeat {

@@ -77,7 +77,7 @@ extension FleetRun {
             if answer.status == 503, !hasTime { violate(.history, "\(method) \(target) is refused for good") }
             guard answer.status == 503, hasTime else { return answer }
             // A long pause lets a move and other writes happen before the next attempt.
-            await scheduler.sleep(upTo: scheduler.pick([20, 20, 200, 1_500]))
+            await scheduler.wait(upTo: scheduler.pick([20, 20, 200, 1_500]))
         }
     }
 
@@ -107,7 +107,7 @@ extension FleetRun {
 
     func work(as client: Int) async {
         while hasFaults {
-            await scheduler.sleep(upTo: 120)
+            await scheduler.wait(upTo: 120)
             let key = scheduler.next(below: clients.registers.count)
             switch scheduler.next(below: 20) {
             case 0..<5: await read(key, as: client)
@@ -177,7 +177,7 @@ extension FleetRun {
         guard let id = stored.json["id"]?.stringValue else { return expect(stored, in: [], of: "a store", .history) }
         clients.notes.insert(id)
         guard scheduler.chance(percent: 85) else { return }
-        await scheduler.sleep(upTo: 200)
+        await scheduler.wait(upTo: 200)
         expect(await insist("DELETE", "/api/v1/memories/\(id)"), in: [200], of: "a delete", .history)
         clients.notes.remove(id)
     }

@@ -166,15 +166,15 @@ public actor FleetRun {
             // A new leader knows nothing of the pass that the former one began.
             if faults.strikes(), scheduler.chance(percent: 20) { driver = newDriver() }
             if case .advanced = await driver.step(), isLeader || scheduler.chance(percent: 70) { continue }
-            await scheduler.sleep(upTo: isLeader ? 40 : 400)
+            await scheduler.wait(upTo: isLeader ? 40 : 400)
         }
     }
 
     private func injectFaults() async {
         while scheduler.milliseconds < Self.faultyMilliseconds {
-            await scheduler.sleep(upTo: 4_000)
+            await scheduler.wait(upTo: 4_000)
             faults.state.withLock { $0.stoppedShard = scheduler.pick(Self.shardNames) }
-            await scheduler.sleep(upTo: 700)
+            await scheduler.wait(upTo: 700)
             faults.state.withLock { $0.stoppedShard = nil }
         }
         faults.state.withLock { $0.percent = 0 }
@@ -183,13 +183,13 @@ public actor FleetRun {
     /// Begins one move after another, and tries to abort a third of them.
     private func moveSubtrees() async {
         while hasFaults {
-            await scheduler.sleep(upTo: 200)
+            await scheduler.wait(upTo: 200)
             let move: JSONValue = [
                 "pattern": .string(scheduler.pick(Self.patterns)), "to": .string(scheduler.pick(Self.shardNames)),
             ]
             let begun = await send("POST", "/fleet/v1/moves", move)
             guard let number = begun.json["number"]?.integerValue, scheduler.chance(percent: 33) else { continue }
-            await scheduler.sleep(upTo: scheduler.pick([200, 800, 2_000]))
+            await scheduler.wait(upTo: scheduler.pick([200, 800, 2_000]))
             await send("DELETE", "/fleet/v1/moves/\(number)")
         }
     }
@@ -199,7 +199,7 @@ public actor FleetRun {
         // Late messages may still be under way.
         let quiet = scheduler.milliseconds + 8_000
         while hasTime {
-            await scheduler.sleep(upTo: 1_000)
+            await scheduler.wait(upTo: 1_000)
             let states = shards.compactMap { $0.leader.store.fleet() }
             guard scheduler.milliseconds > quiet, states.allSatisfy({ $0.move == nil && $0.map == states[0].map })
             else { continue }

@@ -31,7 +31,7 @@ final class Scheduler: TaskExecutor {
     func spawn(_ body: @escaping @Sendable () async -> Void) { Task(executorPreference: self, operation: body) }
 
     /// Suspends the task for a random time of up to `milliseconds`.
-    func sleep(upTo milliseconds: Int) async {
+    func wait(upTo milliseconds: Int) async {
         await withCheckedContinuation { continuation in
             state.withLock { state in
                 let until = state.milliseconds + Int64(state.random.next(below: milliseconds + 1))

@@ -27,7 +27,7 @@ final class SimulatedNetwork: FleetTransport {
         if faults.strikes() {
             // The request still arrives, after its sender has given up or sent it again.
             faults.scheduler.spawn { [self] in
-                await faults.scheduler.sleep(upTo: faults.scheduler.pick([10, 300, 3_000]))
+                await faults.scheduler.wait(upTo: faults.scheduler.pick([10, 300, 3_000]))
                 _ = await deliver(request, to: node)
             }
             guard request.isRepeatable, faults.scheduler.chance(percent: 50) else { throw .broken("timed out") }

@@ -21,7 +21,7 @@ final class Faults: Sendable {
     func isStopped(_ shard: String) -> Bool { state.withLock { $0.stoppedShard == shard } }
 
     /// Waits for a message. A late one can outlast a whole move.
-    func delay() async { await scheduler.sleep(upTo: strikes() ? scheduler.pick([50, 50, 300, 300, 2_500]) : 4) }
+    func delay() async { await scheduler.wait(upTo: strikes() ? scheduler.pick([50, 50, 300, 300, 2_500]) : 4) }
 }
 
 /// The log of one shard and the real stores of two nodes: the leader, and a follower that applies late.
