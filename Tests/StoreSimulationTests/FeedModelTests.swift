@@ -131,7 +131,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [2] as [UInt64]) func `followers end equal to the store`(seed: UInt64) throws {
+    @Test(arguments: [3] as [UInt64]) func `followers end equal to the store`(seed: UInt64) throws {
         let host = MemoryStoreHost(disk: MemoryDisk(), seed: seed)
         let machine = try host.openStore()
         let store = machine.store
