@@ -132,20 +132,15 @@ extension MemoryOperations {
         var limited = caller
         limited.waitMillisecondsMax = min(caller.waitMillisecondsMax, milliseconds)
         let asker = limited
-        await withTaskGroup(of: (String, Result<IDMatches, OperationError>).self) { group in
+        await withTaskGroup(of: ShardPart<Result<IDMatches, OperationError>>.self) { group in
             var (waiting, running) = (shards[...], 0)
             while !survey.isSettled {
                 while running < Self.concurrentLookupsMax, let shard = waiting.popFirst() {
                     running += 1
-                    group.addTask {
-                        do throws(OperationError) {
-                            return (shard, .success(try await self.ask(shard, call, as: asker)))
-                        } catch {
-                            return (shard, .failure(error))
-                        }
-                    }
+                    group.addTask { await self.part(of: shard, call, as: asker) }
                 }
-                guard let (shard, result) = await group.next() else { break }
+                guard let part = await group.next() else { break }
+                let (shard, result) = (part.shard, part.reply)
                 running -= 1
                 switch result {
                 case .success(let matches): (survey.answers[shard], survey.failures[shard]) = (matches, nil)

@@ -129,19 +129,19 @@ extension MemoryOperations {
         of fleet: FleetState, within milliseconds: Int, _ call: (Int) -> Call
     ) async -> [String: Call.Reply] {
         let deadline = ContinuousClock.now + .milliseconds(milliseconds)
-        return await withTaskGroup(of: (String, Call.Reply?).self) { group in
-            var replies: [String: Call.Reply] = [:]
+        // The result is a struct, because an optimized build crashed on a tuple.
+        return await withTaskGroup(of: ShardPart<Result<Call.Reply, OperationError>>.self) { group in
+            var parts: [ShardPart<Result<Call.Reply, OperationError>>] = []
             for (offset, shard) in fleet.shards.map(\.name).filter({ $0 != fleet.shardName }).enumerated() {
-                if offset >= Self.concurrentCallsMax, let (name, reply) = await group.next() { replies[name] = reply }
+                if offset >= Self.concurrentCallsMax, let part = await group.next() { parts.append(part) }
                 let left = Int((deadline - .now) / .milliseconds(1))
                 guard left > 0 else { break }
                 let call = call(left)
-                group.addTask {
-                    // The caller names the shards without a reply, whatever the cause.
-                    (shard, try? await self.ask(shard, call, as: .fleet))
-                }
+                group.addTask { await self.part(of: shard, call, as: .fleet) }
             }
-            for await (name, reply) in group { replies[name] = reply }
+            for await part in group { parts.append(part) }
+            var replies: [String: Call.Reply] = [:]
+            for part in parts { if case .success(let reply) = part.reply { replies[part.shard] = reply } }
             return replies
         }
     }
