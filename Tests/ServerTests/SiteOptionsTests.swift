@@ -40,7 +40,7 @@ import Testing
         #expect(try ServeConfiguration(flags: flags, bootstrap: nil).ownSite(boundPort: 80, isVoter: true).url == url)
     }
 
-    @Test func `a seed is resolved anew each time, except with TLS`() async throws {
+    @Test func `a seed is resolved on each use, except with TLS`() async throws {
         let lookups = Atomic(0)
         let seeds = { (usesTLS: Bool) in
             Seeds(

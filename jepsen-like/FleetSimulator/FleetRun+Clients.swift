@@ -74,7 +74,7 @@ extension FleetRun {
         let headers = headers + [("idempotency-key", "k\(nextNumber())")]
         while true {
             let answer = await send(method, target, body, headers: headers)
-            if answer.status == 503, !hasTime { violate(.history, "\(method) \(target) is refused for good") }
+            if answer.status == 503, !hasTime { violate(.history, "\(method) \(target) is never accepted") }
             guard answer.status == 503, hasTime else { return answer }
             // A long pause lets a move and other writes happen before the next attempt.
             await scheduler.wait(upTo: scheduler.pick([20, 20, 200, 1_500]))

@@ -16,7 +16,7 @@ public struct LocalMove: Hashable, Sendable, Codable {
         case dropping = 6
         /// The target serves the subtree, and tells the feed of its memories.
         case active = 7
-        /// The source has kept the subtree, for good.
+        /// The source has aborted the move, which is final.
         case aborted = 8
     }
 

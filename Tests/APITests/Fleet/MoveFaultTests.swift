@@ -106,7 +106,7 @@ import Testing
         expectSame(try await node.export(of: "s2"), before)
     }
 
-    @Test func `a source that stays frozen aborts by itself, for good`() async throws {
+    @Test func `a source that stays frozen aborts by itself, permanently`() async throws {
         let id = try await node.store("note")
         let deleted = try await node.store("deleted")
         try await node.expect(200, "DELETE memories/\(deleted)")

@@ -95,7 +95,7 @@ def try_gossip(site: Site) -> None:
     kill(third)
     saved.write_bytes(saved.read_bytes().replace(b'"version":', b'"version":9'))
     serve(site, "s3", 7)
-    assert "will learn the fleet's addresses anew" in site.log(7)
+    assert "will learn the fleet's addresses again" in site.log(7)
     passed("a damaged table is not used")
 
 

@@ -38,7 +38,7 @@ struct Seeds: Sendable {
     let resolve: @Sendable (String) async throws -> [String]
     let logger: Logger
 
-    /// Resolves a random seed anew, and returns the base URL of a random one of its addresses. With TLS it keeps the
+    /// Looks up a random seed again, and returns the base URL of a random one of its addresses. With TLS it keeps the
     /// name, because the certificate is checked against it.
     func pick() async -> String? {
         guard var endpoint = endpoints.randomElement() else { return nil }
@@ -70,7 +70,7 @@ enum GossipFile {
             guard bytes.starts(with: SHA256Digest.of(json)) else { throw CocoaError(.fileReadCorruptFile) }
             return try JSONDecoder().decode([ShardRecord].self, from: Data(json))
         } catch {
-            logger.warning("cannot read \(disk.path)/\(name), so this node will learn the fleet's addresses anew")
+            logger.warning("cannot read \(disk.path)/\(name), so this node will learn the fleet's addresses again")
             return []
         }
     }

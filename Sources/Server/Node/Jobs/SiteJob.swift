@@ -40,7 +40,7 @@ struct SiteJob: Sendable {
         let site = configuration.ownSite(boundPort: boundPort, isVoter: members.voters.contains(id))
         let departed = status.role == .leader ? sites.nodes.map(\.node).filter { !members.isMember(NodeID($0)) } : []
         guard site != sites[site.node] || !departed.isEmpty else { return }
-        // Only a change of the preference sets the priority, so `mneme cluster priority` overrides it for good.
+        // Only a change of the preference sets the priority, so `mneme cluster priority` can override it.
         if site.isPreferredLeader != (sites[site.node]?.isPreferredLeader ?? false) {
             let priority = site.isPreferredLeader ? Self.preferredPriority : MembershipPlan.priorityDefault
             guard await setPriority(priority, of: id) else { return }

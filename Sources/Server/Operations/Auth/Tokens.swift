@@ -133,7 +133,7 @@ extension MemoryOperations {
 }
 
 extension Credentials {
-    /// Whether a secret has the form of a token for Mneme, whoever signed it.
+    /// Whether a secret has the form of a token for Mneme. The signature is not checked.
     var hasToken: Bool { secrets.contains { JSONWebToken($0)?.claims["grants"] != nil } }
 
     /// The explanation for a refused secret that begins as a JSON Web Token does.

@@ -27,7 +27,7 @@ public struct MoveDriver: Sendable {
         var position = MoveBatch.Position()
         var batch: MoveBatch?
         var unsent: [MovePageCommand] = []
-        /// How many pages the target has taken, if nobody else has sent it one.
+        /// How many pages the target has taken, if only this driver sent them.
         var pages: UInt64?
         var sentPages = 0
     }
