@@ -111,7 +111,13 @@ enum TransferCommands {
 extension StoreClient {
     /// Writes a consistent snapshot of the store as a database file that v0.6.3 can open.
     func writeSnapshot(to path: String) async throws {
-        try LegacySnapshot.write(try await export(), to: path)
+        try Self.write(try await export(), to: path)
+    }
+
+    /// Converts the typed error outside an asynchronous function, where that crashes the optimizer of Swift 6.3.1.
+    @inline(never)
+    private static func write(_ export: JSONValue, to path: String) throws {
+        try LegacySnapshot.write(export, to: path)
     }
 }
 
