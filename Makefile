@@ -39,7 +39,10 @@ CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js
 	erasure history leases linking live markdown overview record records zoom)
 
 DEBUG := .build/debug/mneme
-RELEASE := .build/release/mneme
+# `.ci/run` sets SwiftPM's variable, so that `make build` and `make sim` can run beside the tests.
+OPTIMISED := $(or $(SWIFTPM_BUILD_DIR),.build)/release
+RELEASE := $(OPTIMISED)/mneme
+SIMULATOR := $(OPTIMISED)/mneme-sim
 WITH_PGVECTOR := MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-pgvector
 # The programs of the virtual environment that `scripts/python-environment` creates.
 PYTHON_TOOLS := $(CURDIR)/.build/python/bin
@@ -83,7 +86,7 @@ endif
 build: setup ## build the optimised executable, .build/release/mneme
 	@scripts/packages fetch
 	scripts/swift build -c release --product mneme
-	@ln -sf mneme .build/release/ai-memory
+	@ln -sf mneme $(OPTIMISED)/ai-memory
 
 index: build ## build the indexer for PostgreSQL, .build/release/mneme-index
 	scripts/swift build -c release --product mneme-index
@@ -104,6 +107,10 @@ format: ## format every Swift file
 
 setup: ## install the Debian packages that the build needs
 	@scripts/packages debian $(BUILD_PACKAGES)
+
+setup-all: ## install the Debian and Swift packages that the build, the tests and the linters need
+	@scripts/packages debian $(BUILD_PACKAGES) $(TEST_PACKAGES) $(LINT_PACKAGES) patch python3-venv
+	@scripts/packages fetch
 
 clean: ## remove all build products
 	rm -rf .build .build-mutants dist bench/etcd/etcd-load
@@ -196,19 +203,19 @@ fuzz: setup ## send a million generated inputs to the decoders, full-text querie
 sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile member' selects runs
 	@scripts/packages fetch
 	scripts/swift build -c release --product mneme-sim
-	@.build/release/mneme-sim bench
-	@.build/release/mneme-sim determinism --seeds 1..100
-	@.build/release/mneme-sim ledger
-	@.build/release/mneme-sim run $(or $(ARGUMENTS),--seeds 1..1000)
-	@.build/release/mneme-sim store --seeds 1..40
-	@.build/release/mneme-sim store --small-disks --seeds 1..40
-	@.build/release/mneme-sim promises --seeds 1..100
-	@.build/release/mneme-sim gossip --seeds 1..5
+	@$(SIMULATOR) bench
+	@$(SIMULATOR) determinism --seeds 1..100
+	@$(SIMULATOR) ledger
+	@$(SIMULATOR) run $(or $(ARGUMENTS),--seeds 1..1000)
+	@$(SIMULATOR) store --seeds 1..40
+	@$(SIMULATOR) store --small-disks --seeds 1..40
+	@$(SIMULATOR) promises --seeds 1..100
+	@$(SIMULATOR) gossip --seeds 1..5
 
 explore: setup ## model-check the Raft core on small clusters
 	@scripts/packages fetch
 	scripts/swift build -c release --product mneme-sim
-	@.build/release/mneme-sim explore $(ARGUMENTS)
+	@$(SIMULATOR) explore $(ARGUMENTS)
 
 mutants: setup ## inject one bug at a time and check that the simulator finds it; MUTANT_ARGUMENTS='--trials 20'
 	@scripts/packages fetch
@@ -312,6 +319,11 @@ failover: build ## kill the leader under load 20 times and measure the time unti
 eval: build model ## measure recall quality for each ranking, in one store and in eight shards; ARGUMENTS=--quick
 	scripts/swift build -c release --product mneme-eval
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
+
+eval-index: index ## measure how well the shared index chooses the shards of a recall; ARGUMENTS=--help
+	scripts/swift build -c release --product mneme-eval
+	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(RELEASE) model fetch
+	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/agreement.py $(ARGUMENTS)
 
 eval-languages: build ## measure recall quality in eleven languages with the multilingual models (1.6 GB)
 	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
