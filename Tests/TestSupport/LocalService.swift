@@ -17,6 +17,7 @@ final class LocalService: MemoryService {
     private struct State {
         var index: UInt64 = 0
         var locatedMembers: [MembershipView.Member]?
+        var storage: StorageReport?
         var submitFailure: ServiceError?
         var failingFromIndex: UInt64 = 0
         var barrierFailure: ServiceError?
@@ -161,10 +162,12 @@ final class LocalService: MemoryService {
         var member = MembershipView.Member(
             id: 2, address: "127.0.0.1:1", role: .learner, priority: 100, incarnation: 0)
         member.matchIndex = 3
-        return NodeStatus(
+        var status = NodeStatus(
             nodeID: 1, clusterID: "test", role: "leader", term: 1, leaderID: 1, commitIndex: index, appliedIndex: index,
             lastIndex: index, firstIndex: 1, digest: "00ff", logBytes: 0, uptimeMilliseconds: 5,
             membership: "voter", members: state.withLock { $0.locatedMembers } ?? [member])
+        status.storage = state.withLock { $0.storage }
+        return status
     }
 
     func metricsText() async -> String { "# TYPE mneme_raft_term gauge\nmneme_raft_term 1\n" }
@@ -185,6 +188,11 @@ final class LocalService: MemoryService {
             return member
         }
         state.withLock { $0.locatedMembers = members }
+    }
+    func reportFreeSpace(bytes: UInt64) {
+        var storage = StorageReport()
+        storage.freeBytes = bytes
+        state.withLock { $0.storage = storage }
     }
     func failSubmits(_ failure: ServiceError?, after count: UInt64 = 0) {
         state.withLock { state in

@@ -33,7 +33,7 @@ struct EraseSubcommand: AsyncParsableCommand {
     func run() async throws {
         let cluster = try await erasure.connect()
         if status {
-            let reports = try await cluster.onEachShard { try await $0.erasures() }
+            let reports = try await cluster.onAllShards { try await $0.erasures() }
             return await erasure.show(Array(reports.joined()), cluster, isStatus: true)
         }
         for id in ids where erasure.asks {
@@ -129,16 +129,20 @@ struct ErasureArguments: ParsableArguments {
         }
     }
 
-    /// Returns one line for each member that has not finished.
+    /// Returns one line for each member, and each other shard, that has not finished.
     private func reasons(_ report: ErasureReport, _ cluster: MemoryClient) async -> [String] {
         // Without the leader's view, a member that is down is described by its own last report.
         let members = try? await cluster.confined(to: report.shard).members(fromLeader: true)
-        return report.nodes.filter { !$0.isDone }.map { node in
+        let shards = report.document.texts("pending_shards").map {
+            "shard \($0) has yet to remove the copies of a move; `mneme fleet status` shows whether that still runs"
+        }
+        let nodes: [String] = report.nodes.filter { !$0.isDone }.map { node in
             guard let members, members.nodeID == members.leaderID, node.id != members.nodeID,
                 members.member(node.id)?.lastContactMilliseconds ?? .max >= Self.silenceMilliseconds
             else { return node.detail }
             return "node \(node.id) is down: start it, or remove it with `mneme cluster remove \(node.id)`"
         }
+        return nodes + shards
     }
 
     func show(_ reports: [ErasureReport], _ cluster: MemoryClient, isStatus: Bool) async {

@@ -6,6 +6,9 @@ public struct Erasure: Hashable, Sendable {
     public var index: UInt64
     public var id: String
     public var at: String
+
+    /// The id under which the scrub after a move between shards is listed.
+    static let moveID = "(move)"
 }
 
 /// What a node is doing to remove erased text from its files. The raw values are stored.

@@ -94,11 +94,13 @@ extension Database {
         return true
     }
 
-    /// Counts the rows of the table in which a kind of item is found.
+    /// Counts the items of a kind. Those of `deleted` include the versions of all memories.
     func countRows(of kind: ItemKind, in scope: MoveScope) throws(StoreError) -> Int {
         var count = 0
+        let sql =
+            ItemSource.byKind[Int(kind.rawValue)].countSQL + (kind == .deleted ? " AND \(Change.isHistorySQL)" : "")
         _ = try eachNamespace(of: kind, in: scope, from: nil) { namespace throws(StoreError) in
-            count += try row(ItemSource.byKind[Int(kind.rawValue)].countSQL, [namespace]) { Int($0.int64(0)) } ?? 0
+            count += try row(sql, [namespace]) { Int($0.int64(0)) } ?? 0
             return true
         }
         return count

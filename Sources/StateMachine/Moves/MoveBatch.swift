@@ -19,12 +19,13 @@ public struct MoveBatch: Sendable {
     public private(set) var next: Position?
     /// What keeps the subtree from moving.
     public private(set) var problems: [String] = []
+    public var count: Int { items.count }
     private let move: UInt64
     private let counters: MoveCounters
     /// Whether the source has erased anything since the move began.
     private let hasErased: Bool
     private var items: [(item: MovedItem, bytes: Int)] = []
-    private var comparison: Comparison
+    fileprivate var comparison: Comparison
 
     fileprivate init(
         _ reader: StoreReader, _ part: MovePart, in fleet: FleetState, from start: Position, itemsMax: Int
@@ -142,6 +143,8 @@ public struct MoveDifferences: Hashable, Sendable {
     var wanted: [Int] = []
     /// Its copies of items that the source no longer has.
     var surplus: [ItemKey] = []
+
+    public var wantsItems: Bool { !wanted.isEmpty }
 }
 
 extension MoveDifferences: CommandBody {
@@ -168,13 +171,12 @@ extension MoveDifferences: CommandBody {
 
 /// What a move would find at its source.
 public struct MoveSurvey: Hashable, Sendable, Codable {
-    /// A survey looks for problems among this many items, so that it answers within the time of a request.
-    static let checkedMax = 50_000
-
     public var memories = 0
     public var records = 0
-    /// The number of items to compare, which include earlier versions. It may be too high.
+    /// The number of items to compare, which include earlier versions.
     public var items = 0
+    /// How long writes to the subtree would pause.
+    public var pauseMilliseconds = 0
     public var problems: [String] = []
     public var warnings: [String] = []
 
@@ -188,6 +190,19 @@ extension StoreReader {
     ) throws(StoreError) -> MoveBatch? {
         guard let fleet, let part = try movePart(), part.move == move else { return nil }
         return try MoveBatch(self, part, in: fleet, from: start, itemsMax: min(itemsMax, MoveBatch.itemsMax))
+    }
+
+    /// Returns the next items that a move would take. The batch names no move, so no target takes pages for it.
+    /// - Parameter map: the root's map before the move.
+    public func trialBatch(
+        of move: LocalMove, under map: FleetMap, from start: MoveBatch.Position
+    ) throws(StoreError) -> MoveBatch? {
+        guard var fleet else { return nil }
+        fleet.map = map
+        let part = MovePart(move: move, firstIndex: appliedIndex)
+        var batch = try MoveBatch(self, part, in: fleet, from: start, itemsMax: MoveBatch.itemsMax)
+        batch.comparison.move = 0
+        return batch
     }
 
     /// Compares this shard's hidden copies with `MoveBatch.request`. Returns nil unless it takes pages of that move.
@@ -244,7 +259,7 @@ extension StoreReader {
         return nil
     }
 
-    /// Counts what a move would take from this shard, and looks for what would abort it.
+    /// Counts what a move would take from this shard, and lists its warnings.
     /// - Parameter map: the root's map before the move.
     public func survey(_ move: LocalMove, under map: FleetMap) throws(StoreError) -> MoveSurvey {
         guard var fleet else { return MoveSurvey() }
@@ -257,18 +272,10 @@ extension StoreReader {
             if kind == .record { survey.records = count }
             survey.items += count
         }
-        var (problems, checked) = (try database.problems(around: scope, of: move, under: after), 0)
-        _ = try database.walk(scope, after: nil, kinds: [.live, .archived, .standard, .request]) {
-            key throws(StoreError) in
-            problems += try database.problems(of: key, in: scope)
-            checked += 1
-            return checked < MoveSurvey.checkedMax && problems.count <= Move.linesMax
+        let waiting = try undeliveredSubscription(of: move).map {
+            "subscription \($0) has undelivered events; writes stay paused until its webhook has taken them"
         }
-        let partial =
-            "only the first \(checked) items were checked for problems; the move checks all before it pauses writes"
-        survey.problems = Move.limited(problems)
-        survey.warnings = Move.limited(
-            (checked < MoveSurvey.checkedMax ? [] : [partial]) + (try database.warnings(of: move, under: after)))
+        survey.warnings = Move.limited((waiting.map { [$0] } ?? []) + (try database.warnings(of: move, under: after)))
         return survey
     }
 }

@@ -10,6 +10,13 @@ extension Database {
         SELECT namespace FROM memories WHERE \(ApplyStatements.exactID)
         UNION ALL SELECT namespace FROM archive WHERE id = ?1
         """
+    /// `saveToArchive` keeps earlier texts under the memory's id with a suffix. An erasure must find all on one shard.
+    private static let copiesSQL = """
+        \(namespacesSQL)
+        UNION ALL SELECT namespace FROM archive WHERE length(?1) = 36 AND id > ?1 || '-' AND id < ?1 || '.'
+        UNION ALL SELECT namespace FROM archive WHERE substr(?1, 37, 1) = '-' AND id = substr(?1, 1, 36)
+        UNION ALL SELECT namespace FROM memories WHERE substr(?1, 37, 1) = '-' AND \(QueryParts.hasID("substr(?1, 1, 36)"))
+        """
 
     /// Returns what ties an item to the namespaces outside the scope.
     func problems(of key: ItemKey, in scope: MoveScope) throws(StoreError) -> [String] {
@@ -23,8 +30,8 @@ extension Database {
         var found: [String] = []
         switch key.kind {
         case .live, .archived:
-            if let other = try staying(key.id) {
-                found.append("memory \(key.id) has an archived copy in '\(other)', which stays; purge that copy")
+            if let other = try texts(Self.copiesSQL).first(where: { !scope.contains($0) }) {
+                found.append("memory \(key.id) has another copy in '\(other)', which stays; purge the archived one")
             }
             for id in try texts(Self.linkedSQL) {
                 guard let other = try staying(id) else { continue }

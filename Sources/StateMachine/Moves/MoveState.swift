@@ -24,7 +24,7 @@ public struct Move: Hashable, Sendable {
     public var warnings: [String] = []
 
     /// Shortens a list to `linesMax` lines, the last of which then says that there are more.
-    static func limited(_ lines: [String]) -> [String] {
+    public static func limited(_ lines: [String]) -> [String] {
         lines.count <= linesMax ? lines : lines.prefix(linesMax - 1) + ["there are more than those listed"]
     }
 }
@@ -51,6 +51,11 @@ public struct MovePart: Hashable, Sendable {
     var removedThrough: ItemKey?
     /// Whether the files may hold a text that the other party has erased, or will be asked to erase.
     var needsScrub = false
+
+    /// Whether this shard has rows that the other party owns, or has yet to begin scrubbing them from its files.
+    public var holdsCopies: Bool {
+        !isFinished && (needsScrub || move.phase == .released || (pages > 0 && move.phase != .active))
+    }
 }
 
 extension LocalMove {

@@ -9,6 +9,21 @@ extension StoreReader {
         ) { Erasure(index: UInt64($0.int64(0)), id: $0.text(1), at: $0.text(2)) }
     }
 
+    /// Returns the log index of the latest scrub after a move between shards.
+    public func lastMoveErasure() throws(StoreError) -> UInt64? {
+        let sql = "SELECT entry_index FROM erasures WHERE id = ?1 ORDER BY entry_index DESC LIMIT 1"
+        return try database.row(sql, [.text(Erasure.moveID)]) { UInt64($0.int64(0)) }
+    }
+
+    /// Whether a caller has erased something after this log index, as opposed to a move.
+    public func hasRequestedErasure(after index: UInt64) throws(StoreError) -> Bool {
+        guard database.hasLevel9Tables else { return false }
+        return try database.row(
+            "SELECT 1 FROM erasures WHERE entry_index > ?1 AND id <> ?2",
+            [.integer(Int64(clamping: index)), .text(Erasure.moveID)]
+        ) { _ in true } ?? false
+    }
+
     /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
     public func erasedOrRequestIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
         guard database.hasLevel9Tables else { return [] }

@@ -157,6 +157,58 @@ import Testing
         #expect(try await mover.finish().problems.first?.contains("did not take its waiting events") == true)
     }
 
+    @Test func `a target that is short of disk space fails the dry run, and aborts the move`() async throws {
+        try await node.store("note")
+        fleet["s2"].service.reportFreeSpace(bytes: 40 << 20)
+        let dryRun = try await node.expect(200, "POST /fleet/v1/moves", "{'pattern':'org/eu','to':'s2','dry_run':true}")
+        var mover = TestMover(fleet)
+        try await mover.begin("org/eu", to: "s2")
+        let problems = try await mover.finish().problems
+        #expect(problems.first?.contains("shard 's2' has 40 MiB of disk space left") == true)
+        expectSame(dryRun["problems"], .strings(problems))
+        try node.expectEmpty("s2")
+        try await fleet.move("empty", to: "s2")
+    }
+
+    @Test func `a move is aborted with the cause when its target has taken nothing for a minute`() async throws {
+        try await node.store("note")
+        var mover = TestMover(fleet)
+        let path = "GET /fleet/v1/moves/\(try await mover.begin("org/eu", to: "s2"))"
+        try await mover.run(until: .staging, on: "s2")
+        fleet["s2"].service.failSubmits(.overloaded(reason: "the disk is full"))
+        for (seconds, state) in [(0, "running"), (59, "running"), (1, "aborted")] {
+            fleet.advance(seconds: Int64(seconds))
+            for _ in 0..<4 { await mover.step(on: "s1") }
+            expectSame(try await node.expect(200, path)["state"]?.stringValue, state)
+        }
+        fleet["s2"].service.failSubmits(nil)
+        expectSame(
+            try await mover.finish().problems, ["nothing could be copied to shard 's2' for 60 s: the disk is full"])
+    }
+
+    @Test func `a memory that expires during a move is archived once`() async throws {
+        func collect(on shard: String) async throws -> Outcome {
+            let now = fleet[shard].operations.now()
+            let command = Command.collect(CollectCommand(at: now.text, archives: true, countMax: 10))
+            let envelope = CommandEnvelope(timeNanoseconds: now.nanoseconds, command: command)
+            return try await fleet[shard].service.submit(envelope, timeoutMilliseconds: 1_000).outcome
+        }
+        let early = try await node.store("early", in: "org/eu", ",'ttl_secs':5")
+        let late = try await node.store("late", in: "org/eu", ",'ttl_secs':15")
+        var mover = TestMover(fleet)
+        try await mover.begin("org/eu", to: "s2")
+        while try node.column("SELECT id FROM memories", on: "s2").isEmpty { _ = await mover.round() }
+        fleet.advance(seconds: 10)
+        expectSame([try await collect(on: "s2"), try await collect(on: "s1")], [.counted(0), .counted(1)])
+        try await mover.run(until: .sealed, on: "s2")
+        fleet.advance(seconds: 10)
+        expectSame([try await collect(on: "s2"), try await collect(on: "s1")], [.counted(0), .counted(0)])
+        try await mover.finish()
+        expectSame(try await collect(on: "s2"), .counted(1))
+        expectSame(try node.column("SELECT id FROM archive ORDER BY archived_at", on: "s2"), [early, late])
+        try node.expectEmpty("s1")
+    }
+
     @Test func `a restored shard removes what has moved away`() async throws {
         _ = try await node.fill()
         try await fleet.place("org/eu", on: "s2")

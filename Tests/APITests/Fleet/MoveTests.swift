@@ -35,6 +35,33 @@ import Testing
         expectSame(try await node.expect(200, "GET links/\(ids[0])")["links"]?.arrayValue?.count, 2)
     }
 
+    @Test func `link signatures and dead letters move too`() async throws {
+        let (first, second) = (try await node.store("first"), try await node.store("second"))
+        let secret = [UInt8](repeating: 7, count: 32)
+        let publicKey = hexadecimal(try Ed25519.publicKey(of: secret))
+        try await node.expect(201, "POST /api/v2/signers", "{'public_key':'\(publicKey)'}")
+        let message = MemorySignature.message(source: first, target: second, relation: "related_to")
+        let signature = MemorySignature(signer: "ann", bytes: try Ed25519.sign(message, with: secret)).json.text
+        try await node.expect(201, "POST links", "\(node.link(first, second).dropLast()),'signature':\(signature)}")
+        let hook = "{'url':'https://example.com/hook','namespace_filter':'org/eu'}"
+        let id = try #require(await node.expect(201, "POST subscriptions", hook)["id"]?.stringValue)
+        let change = try #require(
+            try node.column("SELECT max(number) FROM changes", on: "s1").first.flatMap { Int64($0) })
+        let letter = DeadLetter(change: change, kind: "stored", id: first, reason: "answered 400")
+        let progress = RecordProgressCommand(
+            subscribers: [SubscriberUpdate(id: id, deadLetters: [letter])], at: fleet["s1"].operations.now().text)
+        try await fleet.apply(.recordProgress(progress), on: "s1")
+        let links = try await node.expect(200, "GET links/\(first)")
+        for (source, target) in [("s1", "s2"), ("s2", "s1")] {
+            try await fleet.move("org/eu", to: target)
+            expectSame(try await node.expect(200, "GET links/\(first)"), links)
+            expectSame(try node.column("SELECT signer FROM link_signatures", on: target), ["ann"])
+            expectSame(try node.column("SELECT id FROM parked", on: target), [first])
+            expectSame(try await node.expect(200, "POST /cluster/v1/webhooks/\(id)/resend")["resent"], 0)
+            try node.expectEmpty(source)
+        }
+    }
+
     @Test func `replaying a shard's log in one batch gives the same store, with sound indexes`() async throws {
         _ = try await node.fill()
         for target in ["s2", "s1", "s2"] { try await fleet.move("org/eu", to: target, pageItemsMax: 5) }
@@ -148,7 +175,11 @@ import Testing
         try await mover.begin("org/eu", to: "s2")
         try await mover.run(until: .sealed, on: "s2")
         expectSame(try await feed("s2").column("id"), [])
+        try await mover.run(until: .active, on: "s2")
+        let early = try await feed("s2", after: target)
+        #expect(early.column("id").isEmpty && early["complete_index"] == .null)
         try await mover.finish()
+        #expect(try await feed("s2", after: target)["complete_index"]?.integerValue != nil)
         expectSame(try await feed("s1", after: source)["gone"], .strings([id]))
         expectSame(try await feed("s2", after: target).column("id"), [id])
         for (shard, kinds) in [("s1", ["stored"]), ("s2", [])] {
@@ -179,7 +210,7 @@ import Testing
             201, "POST subscriptions", "{'url':'https://example.com/hook','namespace_filter':'org/**'}")
         let estimate = try await node.expect(
             200, "POST /fleet/v1/moves", "{'pattern':'org/eu','to':'s2','dry_run':true}")
-        expectSame([estimate["memories"], estimate["from"]], [1, "s1"])
+        expectSame([estimate["memories"], estimate["items"], estimate["from"]], [1, 3, "s1"])
         expectSame([estimate["problems"], estimate["warnings"]].map { $0?.arrayValue?.count }, [2, 1])
         var mover = TestMover(fleet)
         try await mover.begin("org/eu", to: "s2")

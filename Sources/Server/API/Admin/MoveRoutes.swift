@@ -21,15 +21,15 @@ enum MoveRoutes {
             to: fields.requiredText("to"))
         let subtree = try request.subtree()
         if try fields.optionalBool("dry_run") == true {
-            let estimate = try await call.operations.estimateMove(request, call.caller)
-            var object = names(subtree, from: estimate.source, to: request.target)
+            let (source, survey) = try await call.operations.surveyMove(request, call.caller)
+            var object = names(subtree, from: source, to: request.target)
             object["dry_run"] = true
-            object["memories"] = .count(estimate.survey.memories)
-            object["records"] = .count(estimate.survey.records)
-            object["items"] = .count(estimate.survey.items)
-            object["estimated_pause_ms"] = .count(estimate.pauseMilliseconds)
-            object["problems"] = .strings(estimate.survey.problems)
-            object["warnings"] = .strings(estimate.survey.warnings)
+            object["memories"] = .count(survey.memories)
+            object["records"] = .count(survey.records)
+            object["items"] = .count(survey.items)
+            object["estimated_pause_ms"] = .count(survey.pauseMilliseconds)
+            object["problems"] = .strings(survey.problems)
+            object["warnings"] = .strings(survey.warnings)
             return APIResponse(200, .object(object))
         }
         if let move = try await call.operations.beginMove(request, call.caller) {

@@ -11,6 +11,7 @@ enum ErasureDescriptions {
         "id": .text, "erasure": .count, "at": .text,
         "complete": .flag.described("Whether every current member has removed the text from its files."),
         "waiting_for": .list(.count), "nodes": .list(node),
+        "pending_shards?": .texts.described("Other shards that still have to remove the copies of a move."),
     ]).named("Erasure")
 
     private static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(

@@ -73,10 +73,11 @@ enum ErasureRoutes {
                 "set_aside": .strings(node.setAside),
             ]
         }
-        return [
+        let document: JSONValue = [
             "id": .string(progress.erasure.id), "erasure": .number(progress.erasure.index),
             "at": .string(progress.erasure.at), "complete": .bool(progress.isComplete),
             "waiting_for": .array(progress.waitingFor.map { .number($0) }), "nodes": .array(nodes),
         ]
+        return document.adding("pending_shards", progress.pendingShard.map { .strings([$0]) })
     }
 }

@@ -15,6 +15,9 @@ final class ScrubJob: Sendable {
     private static let setAsideInterval = Duration.seconds(10)
     private static let shrinkInterval = Duration.seconds(10)
     private static let shrinkRetryInterval = Duration.seconds(600)
+    /// A scrub rewrites the whole database, however small the subtree that has moved. A scrub that only moves have asked
+    /// for therefore waits this many times as long as the last one took, up to a limit, and covers all moves since.
+    private static let (moveDelayFactor, moveDelayMax) = (19, Duration.seconds(300))
 
     private let node: RaftNode
     private let service: ReplicatedMemoryService
@@ -37,6 +40,7 @@ final class ScrubJob: Sendable {
     func run() async {
         await withTaskCancellationHandler {
             var setAsideDue = ContinuousClock.now
+            var moveScrubDue = ContinuousClock.now
             var shrinkDue = ContinuousClock.now + Self.shrinkInterval
             while !Task.isCancelled {
                 do { try await Task.sleep(for: Self.pause) } catch { return }
@@ -44,9 +48,12 @@ final class ScrubJob: Sendable {
                     let isCompact = await blocking { [self] in shrinkStore() }
                     shrinkDue = .now + (isCompact ? Self.shrinkInterval : Self.shrinkRetryInterval)
                 }
-                guard let (erasure, report) = replicatedState(), erasure > 0 else { continue }
+                guard let (erasure, report, isRequested) = replicatedState(), erasure > 0 else { continue }
                 if report.finished < erasure || store.needsRewrite(for: erasure) {
+                    let start = ContinuousClock.now
+                    guard isRequested || report.finished >= erasure || start >= moveScrubDue else { continue }
                     await scrub(erasure, after: report)
+                    moveScrubDue = .now + min(start.duration(to: .now) * Self.moveDelayFactor, Self.moveDelayMax)
                 } else if ContinuousClock.now >= setAsideDue {
                     setAsideDue = .now + Self.setAsideInterval
                     _ = await update(report, finished: erasure, .done)
@@ -58,13 +65,16 @@ final class ScrubJob: Sendable {
     }
 
     /// Returns the latest erasure and this node's report, or nil if they cannot be read at the moment.
-    private func replicatedState() -> (erasure: UInt64, report: ScrubReport)? {
+    /// `isRequested` says whether a caller waits for an erasure that this node has not finished.
+    private func replicatedState() -> (erasure: UInt64, report: ScrubReport, isRequested: Bool)? {
         guard service.featureLevel() >= FeatureLevel.history else { return nil }
         do {
             // Erasures and scrub reports are committed to SQLite at once, so this read sees them without forcing a
             // commit.
             return try store.readCommittedIfIdle { (reader) throws(StoreError) in
-                (try reader.erasures(limit: 1).first?.index ?? 0, try reader.scrubReport(of: service.context.nodeID))
+                let report = try reader.scrubReport(of: service.context.nodeID)
+                let isRequested = try reader.hasRequestedErasure(after: report.finished)
+                return (try reader.erasures(limit: 1).first?.index ?? 0, report, isRequested)
             }
         } catch {
             logger.debug("cannot check for erasures: \(error)")

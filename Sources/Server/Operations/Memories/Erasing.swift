@@ -13,10 +13,12 @@ public struct ErasureProgress: Sendable {
 
     public var erasure: Erasure
     public var nodes: [Node]
+    /// In a fleet, the other party of this shard's last move, while it has copies that may include the text.
+    public var pendingShard: String?
 
     /// The ids of the members that have not finished.
     public var waitingFor: [UInt64] { nodes.filter { $0.stage != .done }.map(\.id) }
-    public var isComplete: Bool { !nodes.isEmpty && waitingFor.isEmpty }
+    public var isComplete: Bool { !nodes.isEmpty && waitingFor.isEmpty && pendingShard == nil }
 }
 
 extension MemoryOperations {
@@ -60,6 +62,7 @@ extension MemoryOperations {
         while true {
             let committed = try await submit(.eraseRecords(command), sender, needs: .admin, at: synchronizedNow())
             guard case .unfinished(_, let cursor) = committed.outcome else {
+                try requireUndivided([selection], caller)
                 return try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
             }
             // A retry gets the cursor of the first step again, so it spares the records that were written since.
@@ -115,14 +118,16 @@ extension MemoryOperations {
 
     private func progress(of index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {
         let found = try await progress(through: index, limit: 1, caller)
-        guard let progress = found.value.first, progress.erasure.index == index else {
+        guard var progress = found.value.first, progress.erasure.index == index else {
             throw OperationError(
                 .notFound("there is no erasure \(index); `mneme erase --status` lists them"), at: found.stamp)
         }
+        progress.pendingShard = try await shardWithCopies(caller)
         return found.with(progress)
     }
 
-    private func progress(
+    /// Returns how far this cluster's members are with the newest erasures at or before a log index.
+    func progress(
         through index: UInt64, limit: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[ErasureProgress]> {
         let members = if let cluster { await cluster.membership().members } else { await service.status().members }

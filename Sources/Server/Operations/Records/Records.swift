@@ -16,6 +16,7 @@ extension MemoryOperations {
         try await requireLevel(Command.writeRecords(command).featureLevel, for: "storing vectors", caller)
         let committed = try await submit(.writeRecords(command), caller, at: synchronizedNow())
         guard case .recordsWritten(let results) = committed.outcome else { throw refusal(committed) }
+        try requireUndivided(steps.map(\.access.selection), caller)
         return committed.with(results)
     }
 

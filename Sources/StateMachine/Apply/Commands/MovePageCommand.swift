@@ -32,6 +32,8 @@ public struct MovePageCommand: CommandDefinition {
         }
         guard problems.isEmpty else {
             part.abort(because: problems)
+            // The texts of this page are in the log, even if it is the first.
+            part.needsScrub = true
             try context.save(part)
             return .counted(0)
         }

@@ -130,9 +130,6 @@ extension MovePart {
 }
 
 extension ApplyContext {
-    /// The id under which the scrub after a move is listed among the erasures.
-    private static let erasureID = "(move)"
-
     fileprivate func join(_ plan: LocalMove, under map: FleetMap, _ fleet: FleetState) throws(StoreError) -> Bool {
         let isSource = plan.source == fleet.shardName
         guard isSource || plan.target == fleet.shardName, plan.number > fleet.map.version, !fleet.hasStrayRows else {
@@ -170,7 +167,7 @@ extension ApplyContext {
             part.isFinished = try row("SELECT 1 FROM staged_items", []) { _ in true } == nil
         }
         // An erasure reaches only the owner, so the other party removes the texts from its files now.
-        if part.isFinished, part.needsScrub, !isMigrating { _ = try addErasure(of: Self.erasureID) }
+        if part.isFinished, part.needsScrub, !isMigrating { _ = try addErasure(of: Erasure.moveID) }
     }
 
     /// Ends the move that the backup of a restored shard was part of, and removes what the shard does not own.
@@ -186,7 +183,7 @@ extension ApplyContext {
         var state = fleet
         state.lastStrayItem = try removeItems(in: MoveScope(nil, in: fleet, isOwned: false), after: fleet.lastStrayItem)
         state.hasStrayRows = state.lastStrayItem != nil
-        if !state.hasStrayRows, fleet.lastStrayItem != nil, !isMigrating { _ = try addErasure(of: Self.erasureID) }
+        if !state.hasStrayRows, fleet.lastStrayItem != nil, !isMigrating { _ = try addErasure(of: Erasure.moveID) }
         try save(state)
     }
 

@@ -3,6 +3,7 @@
 /// Returns a shard's part in the last move that it has joined.
 struct MovePartCall: ShardCall {
     static let name = "move-part"
+    var timeoutMilliseconds: Int?
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> WireBytes? {
         try await operations.readMove(caller) { reader throws(StoreError) in
@@ -33,23 +34,90 @@ struct MoveCommandCall: ShardCall {
 /// Compares a batch of the source with the target's copies. The reply is nil unless the target takes pages of that move.
 struct MoveCompareCall: ShardCall {
     static let name = "move-compare"
+    /// A target keeps this much above its low-water mark, or a quarter of its database if that is more. A full disk
+    /// would stop its own writes, and the removal of the copies too.
+    private static let reserveBytesMin: UInt64 = 48 << 20
+
     var batch: WireBytes
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> WireBytes? {
-        try await operations.readMove(caller) { reader throws(StoreError) in
-            try reader.differences(from: batch.bytes).map { WireBytes($0.bytes) }
+        let differences = try await operations.readMove(caller) { reader throws(StoreError) in
+            try reader.differences(from: batch.bytes)
         }
+        if differences?.wantsItems != false { try await requireDiskSpace(on: operations) }
+        return differences.map { WireBytes($0.bytes) }
+    }
+
+    private func requireDiskSpace(on operations: MemoryOperations) async throws(OperationError) {
+        let status = await operations.service.status()
+        guard let storage = status.storage, let free = storage.freeBytes else { return }
+        let needed = storage.minimumFreeBytes + max(Self.reserveBytesMin, (storage.bytes[.database] ?? 0) / 4)
+        guard free < needed else { return }
+        throw OperationError(
+            .conflict(
+                "node \(status.nodeID) of shard '\(operations.shardName ?? "")' has \(free >> 20) MiB of disk space left, "
+                    + "and must keep \(needed >> 20) MiB; enlarge its disk, or move fewer buckets"))
     }
 }
 
-/// Asks the source what a move would find there.
+/// Asks the source what a move would find there, and how long writes would pause.
+///
+/// The source rehearses the last pass: it reads the batches and sends their digests to the target, which keeps nothing.
 struct MoveSurveyCall: ShardCall {
     static let name = "move-survey"
+    /// The rehearsal ends after this time, and the rest of the pass is extrapolated.
+    private static let sampleTime = Duration.seconds(3)
+    /// Besides its pass, a pause consists of this many calls to the target and of four commits.
+    private static let (calls, commitsTime) = (5, Duration.milliseconds(20))
+
     var move: LocalMove
     var map: FleetMap
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> MoveSurvey {
-        try await operations.readMove(caller) { reader throws(StoreError) in try reader.survey(move, under: map) }
+        var survey = try await operations.readMove(caller) { reader throws(StoreError) in
+            try reader.survey(move, under: map)
+        }
+        let callStart = ContinuousClock.now
+        _ = try await operations.movePart(of: move.target)
+        let start = ContinuousClock.now
+        var (next, sampled): (MoveBatch.Position?, Int) = (MoveBatch.Position(), 0)
+        while let position = next, ContinuousClock.now < start + Self.sampleTime {
+            let batch = try await operations.read("move", caller) { reader throws(StoreError) in
+                try reader.trialBatch(of: move, under: map, from: position)
+            }.value
+            guard let batch else { break }
+            var problems = batch.problems
+            do throws(OperationError) {
+                if batch.count > 0 { _ = try await operations.differences(from: batch, on: move.target) }
+            } catch {
+                guard case .conflict(let problem) = error.reason else { throw error }
+                if !survey.problems.contains(problem) { problems.append(problem) }
+            }
+            survey.problems = Move.limited(survey.problems + problems)
+            (next, sampled) = (batch.next, sampled + batch.count)
+        }
+        survey.items = next == nil ? sampled : max(sampled, survey.items)
+        if next != nil {
+            let partial = "only \(sampled) of \(survey.items) items were checked for problems; the move checks all"
+            survey.warnings = Move.limited([partial] + survey.warnings)
+        }
+        let pass = (ContinuousClock.now - start) * (Double(survey.items) / Double(max(sampled, 1)))
+        survey.pauseMilliseconds = Int((pass + (start - callStart) * Self.calls + Self.commitsTime) / .milliseconds(1))
+        return survey
+    }
+}
+
+/// Asks the other party of a move whether its tables or files may still hold texts that the asking shard has erased.
+struct MoveCopiesCall: ShardCall {
+    static let name = "move-copies"
+    var timeoutMilliseconds: Int? { 1_000 }
+
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Bool {
+        let (hasRows, scrub) = try await operations.readMove(caller) { reader throws(StoreError) in
+            (try reader.movePart()?.holdsCopies == true, try reader.lastMoveErasure())
+        }
+        guard !hasRows, let scrub else { return hasRows }
+        return try await operations.progress(through: scrub, limit: 1, caller).value.first?.isComplete != true
     }
 }
 
@@ -79,6 +147,17 @@ extension MemoryOperations {
     func movePart(of shard: String) async throws(OperationError) -> MovePart? {
         guard let reply = try await ask(shard, MovePartCall(), as: .fleet) else { return nil }
         return try decoded { () throws(CodecError) in try MovePart(bytes: reply.bytes) }
+    }
+
+    /// Returns the other party of this shard's last move, if an erasure here has to wait for it.
+    func shardWithCopies(_ caller: Caller) async throws(OperationError) -> String? {
+        guard let shardName,
+            let part = try await read("move", caller, { reader throws(StoreError) in try reader.movePart() }).value
+        else { return nil }
+        let other = part.move.source == shardName ? part.move.target : part.move.source
+        // Once this shard has finished the move, its erasures must not depend on the other being up.
+        let hasCopies = (try? await ask(other, MoveCopiesCall(), as: .fleet)) ?? !part.isFinished
+        return hasCopies ? other : nil
     }
 
     func differences(from batch: MoveBatch, on shard: String) async throws(OperationError) -> MoveDifferences? {

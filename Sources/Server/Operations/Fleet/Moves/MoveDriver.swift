@@ -37,11 +37,17 @@ public struct MoveDriver: Sendable {
     private static let passesMax = 3
     /// The subtree stays frozen for at most this time, plus twice that of the pass before.
     private static let frozenNanosecondsMin: Int64 = 15_000_000_000
+    /// The source aborts a move whose steps have all failed for this long, because it blocks other moves and backups.
+    private static let failingSecondsMax: Int64 = 60
+    /// The pause between steps doubles within this range while nothing advances.
+    private static let pauses = Duration.milliseconds(2)...Duration.milliseconds(40)
 
     private let operations: MemoryOperations
     private let batchItemsMax: Int
     private let pageItemsMax: Int
     private(set) var pass: Pass?
+    /// Set while the source's steps fail.
+    private var failing: (move: LocalMove, sinceNanoseconds: Int64)?
 
     /// - Parameter pageItemsMax: Lets tests make many pages and batches of few rows.
     public init(_ operations: MemoryOperations, pageItemsMax: Int = MoveBatch.itemsMax) {
@@ -52,18 +58,20 @@ public struct MoveDriver: Sendable {
 
     /// Takes steps while this node leads, until the task is cancelled.
     public func run(isLeader: @Sendable () -> Bool) async {
-        var (driver, lastFailure) = (self, "")
+        var (driver, lastFailure, pause) = (self, "", Duration.zero)
         while !Task.isCancelled {
-            var pause = Duration.milliseconds(40)
             if operations.service.fleet() == nil || !isLeader() {
-                (driver.pass, pause) = (nil, .milliseconds(250))
+                (driver, pause) = (self, .milliseconds(250))
             } else {
                 switch await driver.step() {
-                case .advanced: continue
-                case .idle, .waiting: break
+                case .advanced:
+                    pause = .zero
+                    continue
+                case .idle, .waiting: pause = min(max(pause * 2, Self.pauses.lowerBound), Self.pauses.upperBound)
                 case .failed(let error):
-                    if "\(error)" != lastFailure { operations.options.logger.notice("a move is delayed: \(error)") }
-                    (lastFailure, pause) = ("\(error)", .milliseconds(200))
+                    let text = error.moveDelay
+                    if text != lastFailure { operations.options.logger.notice("a move is delayed: \(text)") }
+                    (lastFailure, pause) = (text, .milliseconds(200))
                 }
             }
             do { try await Task.sleep(for: pause) } catch { return }
@@ -79,16 +87,32 @@ public struct MoveDriver: Sendable {
     }
 
     private func read<Value: Sendable>(
-        isBrief: Bool = false, _ body: @escaping MemoryOperations.Read<Value>
+        _ body: @escaping MemoryOperations.Read<Value>
+    ) async throws(OperationError)
+        -> Value
+    {
+        try await operations.read("move", .fleet, body).value
+    }
+
+    /// Reads what the commands of moves write. Apply commits those at once, so an idle root, which polls this way, does
+    /// not force commits of other writes.
+    private func readState<Value: Sendable>(
+        _ body: @escaping MemoryOperations.Read<Value>
     ) async throws(OperationError) -> Value {
-        try await operations.read("move", .fleet, isBrief: isBrief, body).value
+        try operations.requireListed()
+        var context = ReadContext(name: "move")
+        context.skipsOpenTransaction = true
+        context.isSmall = true
+        do throws(ServiceError) { return try await operations.service.read(context, in: nil, body) } catch {
+            throw operations.failure(error, during: "move")
+        }
     }
 
     // MARK: The root
 
     private func stepAsRoot() async throws(OperationError) -> Progress {
         guard operations.service.fleet()?.isRoot == true else { return .idle }
-        let (move, map) = try await read(isBrief: true) { reader throws(StoreError) in
+        let (move, map) = try await readState { reader throws(StoreError) in
             (try reader.runningMove(), reader.fleet?.map)
         }
         guard let plan = move?.plan, let map else { return .idle }
@@ -148,7 +172,7 @@ public struct MoveDriver: Sendable {
             return .advanced
         }
         guard latest?.move != nil else { return .idle }
-        let (part, fleet) = try await read(isBrief: true) { reader throws(StoreError) in
+        let (part, fleet) = try await readState { reader throws(StoreError) in
             (try reader.movePart(), reader.fleet)
         }
         guard let part, let fleet, !part.isFinished else { return .idle }
@@ -162,18 +186,39 @@ public struct MoveDriver: Sendable {
                 subscription.map { "subscription \($0) did not take its waiting events; repair or delete it" }
                 ?? "shard '\(move.target)' did not complete its copy; check that shard, or move the subtree by buckets"
             return try await take(.abort(["writes were paused for too long, because \(cause)"]), of: move)
-        case .copying, .frozen:
-            if let pass, pass.move == move { return try await advance(pass) }
-            return try await beginPass(of: move, under: fleet.map)
-        case .staging, .sealed:
-            // Only the source knows whether the move can still be released.
-            guard let source = try await operations.movePart(of: move.source),
-                source.move.number > move.number || (source.move.number == move.number && source.move.phase == .aborted)
-            else { return .waiting }
-            return try await take(.abort(["shard '\(move.source)' has aborted the move"]), of: move)
+        case .copying, .frozen: return try await copySubtree(move, under: fleet.map)
+        case .staging, .sealed: return try await followSource(of: move)
         case .released: return try await isActive(move) ? take(.clean, of: move) : .advanced
         case .active, .dropping: return try await take(.clean, of: move)
         case .aborted: return .idle
+        }
+    }
+
+    /// Ends the target's part if the source will never release the move, which only the source knows.
+    private func followSource(of move: LocalMove) async throws(OperationError) -> Progress {
+        let source = try await operations.movePart(of: move.source)?.move
+        if source?.isSame(as: move) == true, source?.phase != .aborted { return .waiting }
+        // A source that was restored from a backup has forgotten the move. Its map tells whether it had released it.
+        if move.phase == .sealed, operations.fleetMap()?.epoch(of: move.target) == move.number {
+            return try await take(.activate, of: move)
+        }
+        return try await take(.abort(["shard '\(move.source)' has aborted the move"]), of: move)
+    }
+
+    /// Takes the source's next step towards the release. A conflict aborts the move at once, and other errors in time.
+    private mutating func copySubtree(_ move: LocalMove, under map: FleetMap) async throws(OperationError) -> Progress {
+        let now = operations.now().nanoseconds
+        let since = failing.flatMap { $0.move == move ? $0.sinceNanoseconds : nil } ?? now
+        failing = nil
+        do throws(OperationError) {
+            if let pass, pass.move == move { return try await advance(pass) }
+            return try await beginPass(of: move, under: map)
+        } catch {
+            if case .conflict(let problem) = error.reason { return try await take(.abort([problem]), of: move) }
+            failing = (move, since)
+            guard now >= Timestamp.adding(seconds: Self.failingSecondsMax, to: since) else { throw error }
+            let problem = "nothing could be copied to shard '\(move.target)' for \(Self.failingSecondsMax) s: "
+            return try await take(.abort([problem + error.moveDelay]), of: move)
         }
     }
 
@@ -202,12 +247,12 @@ public struct MoveDriver: Sendable {
             if waiting != nil { return .waiting }
         case (.staging, _):
             // A residency rule may have been set since the root checked the move.
-            if let problem = try await operations.residencyProblem(of: move, under: map) {
-                return try await take(.abort([problem]), of: move)
-            }
+            try await operations.requireResidency(on: move.target, under: move.applied(to: map))
         case (.sealed, .frozen): return try await take(.release, of: move)
-        // The move was frozen after this driver read its state.
-        case (.sealed, _), (.active, _): return .waiting
+        case (.sealed, _), (.active, _):
+            // Either this node is behind its log, or the target's copy is from before the root was restored.
+            guard try await operations.movePart(of: move.source)?.move == move else { return .waiting }
+            return try await take(.abort([Self.numberProblem(move, on: move.target)]), of: move)
         default: return try await take(.abort(target.problems), of: move)
         }
         pass = Pass(move: move, startNanoseconds: operations.now().nanoseconds)
@@ -277,6 +322,13 @@ public struct MoveDriver: Sendable {
             return try await freeze(move, afterPassOf: now - done.startNanoseconds)
         }
         return .advanced
+    }
+}
+
+extension OperationError {
+    /// Why a step of a move has failed, in words for an operator.
+    var moveDelay: String {
+        if case .service(.storage(let text)) = reason { text } else { unavailability ?? description }
     }
 }
 

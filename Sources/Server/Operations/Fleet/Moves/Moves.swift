@@ -38,20 +38,6 @@ public struct MoveReport: Sendable {
     public var copiedItems: UInt64?
 }
 
-/// The result of a dry run.
-public struct MoveEstimate: Sendable {
-    /// The time to read, hash and compare one item, and that of the steps from the freeze to the activation.
-    private static let (itemMicroseconds, stepsMilliseconds) = (30, 100)
-
-    public var source: String
-    public var survey: MoveSurvey
-
-    /// How long writes to the subtree would pause, not counting the round trips between distant shards.
-    public var pauseMilliseconds: Int {
-        survey.items == 0 ? 0 : Self.stepsMilliseconds + survey.items * Self.itemMicroseconds / 1_000
-    }
-}
-
 extension MemoryOperations {
     public static let holdSecondsMax = 3_600
 
@@ -68,14 +54,14 @@ extension MemoryOperations {
     }
 
     /// Returns what a move would take and find, and changes nothing.
-    public func estimateMove(_ request: MoveRequest, _ caller: Caller) async throws(OperationError) -> MoveEstimate {
+    public func surveyMove(
+        _ request: MoveRequest, _ caller: Caller
+    ) async throws(OperationError) -> (source: String, survey: MoveSurvey) {
         let (fleet, subtree) = (try await rootFleet(caller), try request.subtree())
-        guard fleet.map.sources(of: subtree) != [request.target] else {
-            return MoveEstimate(source: request.target, survey: MoveSurvey())
-        }
+        guard fleet.map.sources(of: subtree) != [request.target] else { return (request.target, MoveSurvey()) }
         let plan = try await plan(moving: subtree, to: request.target, in: fleet)
         let survey = try await ask(plan.source, MoveSurveyCall(move: plan, map: fleet.map), as: .fleet)
-        return MoveEstimate(source: plan.source, survey: survey)
+        return (plan.source, survey)
     }
 
     /// Returns one of the last `Move.keptMax` moves.
@@ -85,14 +71,17 @@ extension MemoryOperations {
         guard report.move.state == .running else { return report }
         let plan = report.move.plan
         do throws(OperationError) {
-            guard let source = try await movePart(of: plan.source), source.move.isSame(as: plan) else { return report }
-            report.phase = source.move.phase
-            report.move.warnings = source.warnings
-            report.copiedItems = try await movePart(of: plan.target).flatMap {
-                $0.move.isSame(as: plan) ? $0.items : nil
+            for shard in [plan.source, plan.target] {
+                guard let part = try await movePart(of: shard) else { break }
+                guard part.move.isSame(as: plan) else {
+                    if !part.isFinished { report.move.warnings.append(Self.cleaningText(shard)) }
+                    break
+                }
+                if shard == plan.target { report.copiedItems = part.items }
+                if shard == plan.source { (report.phase, report.move.warnings) = (part.move.phase, part.warnings) }
             }
         } catch {
-            report.move.warnings.append("the move is delayed: \(error)")
+            report.move.warnings.append("the move is delayed: \(error.moveDelay)")
         }
         return report
     }
@@ -108,7 +97,7 @@ extension MemoryOperations {
         try await take(.join(plan, fleet.map), of: plan, on: plan.source)
         try await take(.abort(["an administrator aborted the move"]), of: plan, on: plan.source)
         guard let source = try await movePart(of: plan.source), source.move.isSame(as: plan) else {
-            throw .unavailable("shard '\(plan.source)' is still cleaning up after an earlier move; try again")
+            throw .unavailable(Self.cleaningText(plan.source) + "; try again")
         }
         guard source.move.phase == .aborted else { throw tooLate }
         try await proposeMove(.move(.finish(move: number, problems: source.problems, warnings: source.warnings)))
@@ -128,10 +117,38 @@ extension MemoryOperations {
         try await take(.join(plan, fleet.map), of: plan, on: other)
         for step in [MoveStepCommand.Step.activate, .abort(problems)] { try await take(step, of: plan, on: other) }
         guard let part = try await movePart(of: other), part.move.isSame(as: plan) else {
-            throw .unavailable("shard '\(other)' is still cleaning up after an earlier move; try again")
+            throw .unavailable(Self.cleaningText(other) + "; try again")
         }
         let isDone = part.move.phase == .active || part.move.phase == .released
         try await proposeMove(.move(.finish(move: plan.number, problems: isDone ? [] : problems, warnings: [])))
+    }
+
+    /// Aborts a move that the former root began and that is still undecided. A restored root calls this before it takes
+    /// the newest map, because it would never learn of a later release, and its next map would undo that move.
+    func abortMoveOfFormerRoot(in fleet: FleetState, within milliseconds: Int) async throws(OperationError) {
+        let answers = await askOthers(of: fleet, within: milliseconds) { MovePartCall(timeoutMilliseconds: $0) }
+        for shard in answers.keys.sorted() {
+            guard let part = try await movePart(of: shard), part.move.source == shard, part.isUndecided else {
+                continue
+            }
+            try await take(.abort(["the root was restored"]), of: part.move, on: shard)
+        }
+    }
+
+    /// Throws if a move has divided a prefix of records since the request was routed. Apply removes only this shard's
+    /// part of a prefix, so the request must not report that all is gone.
+    func requireUndivided(_ selections: @autoclosure () -> [RecordSelection], _ caller: Caller) throws(OperationError) {
+        guard hasMoved(during: caller) else { return }
+        for selection in selections() where (owners(within: ShardReach(selection), caller) ?? []).count > 1 {
+            let reason =
+                "a part of the prefix moved to another shard during this request, and may have kept its records; "
+                + "repeat the request for each shard with the header X-Mneme-Shard"
+            throw OperationError(.service(.outcomeUnknown(reason: reason)))
+        }
+    }
+
+    private static func cleaningText(_ shard: String) -> String {
+        "shard '\(shard)' is still cleaning up after an earlier move"
     }
 
     /// Keeps moves from beginning for a time, or renews such a hold.
@@ -191,14 +208,5 @@ extension MemoryOperations {
         }
         try await requireResidency(on: target, under: plan.applied(to: fleet.map))
         return plan
-    }
-
-    /// Returns why the target may not store the subtree, or nil if it may.
-    func residencyProblem(of move: LocalMove, under map: FleetMap) async throws(OperationError) -> String? {
-        do { try await requireResidency(on: move.target, under: move.applied(to: map)) } catch {
-            guard case .conflict(let problem) = error.reason else { throw error }
-            return problem
-        }
-        return nil
     }
 }

@@ -1,0 +1,108 @@
+import HTTPServer
+import JSON
+import Testing
+
+@testable import Operations
+@testable import StateMachine
+@testable import TestSupport
+
+/// An erasure reaches the shard that has the text, and waits for the copies that a move has left on another.
+@Suite struct MoveErasureTests {
+    private let node: MoveFixture
+    private var fleet: TestFleet { node.fleet }
+
+    init() async throws { node = try await MoveFixture() }
+
+    /// Reports that the only member of a shard has scrubbed its files.
+    private func scrub(_ shard: String) async throws {
+        let report = ReportScrubCommand(node: 2, report: ScrubReport(finished: fleet[shard].service.index))
+        try await fleet.apply(.reportScrub(report), on: shard)
+    }
+
+    /// Erases a memory and scrubs its owner. Returns a function that reads the shards which the erasure waits for.
+    private func erase(_ id: String, on shard: String) async throws -> () async throws -> JSONValue? {
+        let started = try await node.expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
+        let path = "GET /api/v2/erasures/\(try #require(started["erasure"]).text)"
+        try await scrub(shard)
+        return {
+            let progress = try await node.expect(200, path, nil, [("X-Mneme-Shard", shard)])
+            expectSame(progress["complete"], .bool(progress["pending_shards"] == nil))
+            return progress["pending_shards"]
+        }
+    }
+
+    @Test func `an erasure during a move waits until the target has scrubbed its copy`() async throws {
+        let id = try await node.store("secret")
+        var mover = TestMover(fleet)
+        try await mover.begin("org/eu", to: "s2")
+        while try node.column("SELECT id FROM memories", on: "s2").isEmpty { _ = await mover.round() }
+        let pending = try await erase(id, on: "s1")
+        expectSame(try await pending(), ["s2"])
+        try await mover.finish()
+        try await scrub("s1")
+        expectSame(try await pending(), ["s2"])
+        try await scrub("s2")
+        expectSame(try await pending(), nil)
+    }
+
+    @Test func `an erasure after a move waits until the source has scrubbed its copy`() async throws {
+        let id = try await node.store("secret")
+        var mover = TestMover(fleet)
+        try await mover.begin("org/eu", to: "s2")
+        try await mover.run(until: .active, on: "s2")
+        let pending = try await erase(id, on: "s2")
+        expectSame(try await pending(), ["s1"])
+        try await mover.finish()
+        expectSame(try await pending(), ["s1"])
+        try await scrub("s1")
+        expectSame(try await pending(), nil)
+        fleet.stop("s1")
+        expectSame(try await pending(), nil)
+    }
+
+    @Test func `a purged memory is erased on its owner, and not where it was once deleted`() async throws {
+        let id = try await node.store("secret")
+        try await node.expect(200, "DELETE memories/\(id)")
+        try await fleet.move("org/eu", to: "s2")
+        let history = try await node.expect(200, "GET /api/v2/memories/\(id)/history")["versions"]?.arrayValue
+        let version = try #require(history?.last?["version"]).text
+        try await node.expect(200, "POST /api/v2/memories/\(id)/revert", "{'version':\(version)}")
+        try await node.expect(200, "POST archive", "{'ids':['\(id)']}")
+        try await node.expect(200, "DELETE archive", nil, [("X-Mneme-Shard", "s2")])
+        try await node.expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
+        expectSame(try node.column("SELECT id FROM erasures", on: "s2"), [id])
+    }
+
+    @Test func `an erasure of records fails if a move divides its prefix on the way`() async throws {
+        try await node.expect(
+            200, "POST /api/v2/write", "{'steps':[{'op':'put','space':['org','eu'],'key':'k','value':1}]}")
+        fleet["s1"].service.interpose { [fleet] in
+            await #expect(throws: Never.self) { try await fleet.move("org/eu", to: "s2") }
+        }
+        let response = await fleet["s1"].send("POST", "/api/v2/erase", json: #"{"prefix":["org"],"wait_ms":0}"#)
+        #expect(response.status == 503 && response.text.contains("a part of the prefix moved"), "\(response.text)")
+    }
+
+    @Test func `an earlier archived text is not separated from its memory`() async throws {
+        let id = try await node.store("note", in: "org/us")
+        let copy = KeyedNode.row("\(id)-7", in: "org/eu")
+        try await node.expect(200, "POST import", "{'memories':[\(copy)]}")
+        try await node.expect(200, "POST archive", "{'ids':['\(id)-7']}")
+        for subtree in ["org/eu", "org/us"] {
+            var mover = TestMover(fleet)
+            try await mover.begin(subtree, to: "s2")
+            #expect(try await mover.finish().problems.first?.contains("has another copy") == true)
+        }
+    }
+
+    @Test func `a target scrubs the first page that it has refused`() async throws {
+        try await fleet.move("there", to: "s2")
+        for namespace in ["there", "org/eu"] {
+            try await node.expect(200, "POST import", "{'memories':[\(KeyedNode.row("twin", in: namespace))]}")
+        }
+        var mover = TestMover(fleet)
+        try await mover.begin("org/eu", to: "s2")
+        expectSame(try await mover.finish().state, .aborted)
+        expectSame(try node.column("SELECT id FROM erasures", on: "s2"), ["(move)"])
+    }
+}
