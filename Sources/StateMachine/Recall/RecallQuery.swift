@@ -74,6 +74,8 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var wantsPassages = false
     /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
     public var mayUseSharedIndex = true
+    /// The shards of a fleet whose latest writes the recall must see, although the shared index may lack them.
+    public var writtenShards: [String] = []
     public init(
         context: String, namespace: String? = nil, limit: Int = 10, tags: [String] = [], since: String? = nil,
         until: String? = nil, asAgent: String? = nil, budgetTokens: Int? = nil

@@ -3,6 +3,7 @@ import JSON
 import Synchronization
 import Testing
 
+@testable import API
 @testable import Operations
 @testable import StateMachine
 @testable import TestSupport
@@ -216,6 +217,65 @@ struct FleetRankingTests {
             #expect(partial["missing_shards"] == ["s3"] && partial["count"] != 0)
             #expect(attempts.value.withLock { $0 } == 1)
         }
+    }
+
+    @Test func `without the root, a ranked read answers from its own shard and names the root`() async throws {
+        let embedding = EmbeddingService(HashingEmbedder())
+        let fleet = try await TestFleet(shards: 2, placing: ["org/b": "s2"], embedding: embedding)
+        _ = try await fleet["s2"].create(#"{"title":"b","content":"harbour","namespace":"org/b"}"#)
+        let root = fleet.node("s1")
+        await root.expect(201, "POST " + KeyedNode.keys, KeyedNode.body("root", "admin:**"), by: nil)
+        await root.grant("ada", "read:org/b/**")
+        await root.grant("bob", "read:org/b/** read:hr")
+        fleet.stop("s1")
+        let node = fleet.node("s2")
+        // The root owns the ancestor `org` and the inboxes.
+        let recall = "GET recall?context=harbour&touch=false"
+        for (request, agent) in [
+            (recall + "&namespace=org/b", "root"), (recall, "ada"), ("GET search?q=harbour", "ada"),
+        ] {
+            let found = await node.expect(200, request, by: agent)
+            #expect(found["count"] == 1 && found["missing_shards"] == ["s1"], "\(request)")
+            #expect(found["hint"]?.stringValue?.hasSuffix("did not answer: s1") == true)
+        }
+        let check = await node.expect(200, "POST check_duplicate", "{'title':'b','content':'harbour'}", by: "ada")
+        #expect(check["is_duplicate"] == true && check["missing_shards"] == ["s1"])
+        for (options, agent) in [("", "root"), ("", "bob"), ("&namespace=org&subtree=true", "root")] {
+            await node.expect(503, recall + options, by: agent)
+        }
+        fleet.start("s1")
+        fleet.stop("s2")
+        for options in ["", "&namespace=org/b"] { await root.expect(503, recall + options, by: "ada") }
+        await root.expect(503, recall + "&namespace=org/b", by: "root")
+        try await embedding.stop()
+    }
+
+    @Test func `the node that was asked reranks the candidates of all shards as one store does`() async throws {
+        let pair = try await Pair()
+        try await pair.fill(count: 40)
+        var options = RerankingService.Options()
+        (options.budgetMilliseconds, options.candidates) = (60_000, 8)
+        let reranking = RerankingService(LengthReranker(), options: options)
+        for option in ["", ",'namespace':'org/b/c'", ",'budget_tokens':40"] {
+            var answers: [JSONValue] = []
+            for fixture in [pair.single, pair.fleet["s2"]] {
+                var node = KeyedNode(fixture)
+                node.api = MemoryAPI(
+                    MemoryOperations(
+                        service: fixture.service, reranking: reranking, options: fixture.operations.options))
+                let body = "{'context':'harbour audit ferry','touch':false,'explain':true,'limit':5\(option)}"
+                answers.append(await node.expect(200, "POST recall", body, by: nil))
+            }
+            Self.expectSameRanking(answers.map { $0["memories"] }, "\(option)")
+            #expect(answers.map { $0["reranked"] } == [8, 8])
+        }
+        try await reranking.stop()
+    }
+
+    /// Prefers long texts, which the ranking by words does not.
+    private struct LengthReranker: TextReranking {
+        let name = "length"
+        func logit(of text: String, for question: String) -> Float { Float(text.utf8.count) / 5 - 10 }
     }
 
     private final class Counter: Sendable {

@@ -62,6 +62,26 @@ struct SharedIndexRecallTests {
         #expect(await recall() == "ace2")
     }
 
+    @Test func `a recall after a write asks its shard`() async throws {
+        index.name(["org/c"])
+        #expect(await recall("&after=s5:812,+s2:7") == "abce1")
+        let body = #"{"context":"lanterns","touch":false,"after":"s4:1"}"#
+        let found = await fleet["s1"].send("POST", "/api/v1/recall", headers: [("X-Consistency", "stale")], json: body)
+        #expect(found.json["shards_skipped"] == 2 && found.headers["x-mneme-age-ms"] == nil)
+        for (after, cause) in [("s9:1", "not a shard"), ("2026-01-01", "use since"), ("s2:", "s2:812")] {
+            let refusal = await fleet["s1"].send("GET", "/api/v1/recall?context=x&after=\(after)")
+            #expect(refusal.status == 400 && refusal.text.contains(cause), "\(after)")
+        }
+    }
+
+    @Test func `the index searches the former owner of a subtree too`() async throws {
+        try await fleet.place("org/c/x", on: "s4")
+        try await fleet.place("org/c/y", on: "s5")
+        index.name(["org/c/x"])
+        #expect(await recall("&namespace=org/c&subtree=true") == "2")
+        #expect(index.questions.withLock { $0.first?["clusters"]?.arrayValue?.count } == 5)
+    }
+
     @Test func `a subtree that the index may not store is always asked`() async throws {
         var rule = SubtreeRule(prefix: "org/d")
         rule.regions = ["eu"]

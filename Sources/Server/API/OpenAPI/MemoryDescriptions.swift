@@ -116,6 +116,7 @@ enum MemoryDescriptions {
         "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
         "snippet?": .flag.described("Include the best-matching passage of each memory."),
         "all_shards?": .flag.described("In a fleet, ask every shard in reach instead of those that its index chooses."),
+        "after?": .text.described("In a fleet, writes that the recall must see, as `SHARD:INDEX` with commas."),
         "utc_offset_minutes?": .integer.range(MemoryOperations.utcOffsetsMinutes)
             .described("How far the caller's clock is ahead of UTC, for words such as yesterday."),
     ]
@@ -125,7 +126,7 @@ enum MemoryDescriptions {
         "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count, "filtered?": filtered,
         "shards_skipped?": .count.described("The shards in which a fleet's shared index knows of no good match."),
-        "hint?": .text.described("Why hits may be missing: the token budget, the namespace, or no embedding model."),
+        "hint?": .text.described("Why hits may be missing: the token budget, the namespace, a shard, or no model."),
     ]).named("Recalled")
 
     private static let duplicate: Shape = [

@@ -26,7 +26,7 @@ enum SearchRoutes {
         let rows = ListMember(page.value.rows)
         // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
         return try await call.response(
-            fields.adding("hint", page.value.hint.map(JSONValue.string))
+            fields.adding("hint", (call.missingShardsHint ?? page.value.hint).map(JSONValue.string))
                 .adding("subtree", search.reachesSubtree ? true : nil)
                 .adding("filtered", search.filter == nil ? nil : true),
             lists: ["memories": rows, "results": rows], at: page.stamp)
@@ -49,6 +49,7 @@ enum SearchRoutes {
         recallQuery.wantsPassages = try query.bool("snippet") ?? false
         recallQuery.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
         recallQuery.mayUseSharedIndex = try query.bool("all_shards") != true
+        if call.operations.isInFleet { recallQuery.writtenShards = try shards(after: query.text("after")) }
         if try query.bool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
             recallQuery, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"),
@@ -76,10 +77,23 @@ enum SearchRoutes {
         recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false
         recallQuery.utcOffsetMinutes = try fields.optionalInteger32("utc_offset_minutes") ?? 0
         recallQuery.mayUseSharedIndex = try fields.optionalBool("all_shards") != true
+        if call.operations.isInFleet { recallQuery.writtenShards = try shards(after: fields.optionalText("after")) }
         if try fields.optionalBool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
             recallQuery, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
             reranks: fields.optionalBool("rerank"), call)
+    }
+
+    /// Returns the shards of `SHARD:INDEX,...`. The indexes need no check, because the recall is then linearizable.
+    private static func shards(after text: String?) throws -> [String] {
+        try (text ?? "").split(separator: ",").map { write in
+            guard let match = write.wholeMatch(of: #/\s*([^:]+):[0-9]+\s*/#) else {
+                throw APIFailure.badRequest(
+                    "after takes the X-Mneme-Shard and X-Mneme-Applied-Index of writes, as in s2:812,s5:97; "
+                        + "for a time, use since")
+            }
+            return String(match.1)
+        }
     }
 
     private static func ranking(_ text: String) throws -> RecallQuery.Ranking {
@@ -100,7 +114,8 @@ enum SearchRoutes {
             "count": .count(hits.count), "mode": found.value.mode,
             "tokens_used": .count(found.value.tokensUsed),
         ]
-        fields = fields.adding("hint", call.operations.hint(for: recallQuery, found.value).map(JSONValue.string))
+        let hint = call.missingShardsHint ?? call.operations.hint(for: recallQuery, found.value)
+        fields = fields.adding("hint", hint.map(JSONValue.string))
         fields = fields.adding("shards_skipped", found.value.skippedShardCount.map { .count($0) })
         if recallQuery.filter != nil { fields = fields.adding("filtered", true) }
         if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }

@@ -20,7 +20,7 @@ enum TOONTable: String {
     func text(of result: JSONValue) -> String {
         let keys = [
             "count", "mode", "tokens_used", "budget_tokens", "truncated", "next_offset", "hint", "warning",
-            "missing_shards",
+            "missing_shards", "shards_skipped",
         ]
         let summary = keys.compactMap { key in result[key].map { "\(key):\(Self.cell($0))" } }
         var text = summary.isEmpty ? "" : summary.joined(separator: "|") + "\n"

@@ -18,6 +18,7 @@ struct QueryVector: Codable {
 
 extension RankingSurvey: SemanticQueryResult {}
 
+/// The first round of a recall.
 struct RecallSurveyCall: ShardCall {
     static let name = "recall-survey"
     var query: RecallQuery
@@ -30,6 +31,7 @@ struct RecallSurveyCall: ShardCall {
     }
 }
 
+/// The second round of a recall, or the only one if it has no basis.
 struct RecallCall: ShardCall {
     static let name = "recall"
     var query: RecallQuery
@@ -56,6 +58,7 @@ struct TouchCall: ShardCall {
     }
 }
 
+/// Counts the words of a search.
 struct SearchSurveyCall: ShardCall {
     static let name = "search-survey"
     var query: SearchQuery
@@ -66,6 +69,7 @@ struct SearchSurveyCall: ShardCall {
     }
 }
 
+/// Returns a shard's best matches of a search, scored by the counts of all shards.
 struct SearchCall: ShardCall {
     static let name = "search"
     /// Leaves room for JSON's escapes within the limit of a reply.
@@ -90,6 +94,7 @@ struct SearchCall: ShardCall {
     }
 }
 
+/// One shard's part of the duplicate check.
 struct NearestCall: ShardCall {
     static let name = "nearest"
     var vector: QueryVector?
@@ -132,33 +137,33 @@ struct RecordSurveyCall: ShardCall {
 }
 
 extension MemoryOperations {
+    /// Recalls from the owners in reach, and merges their hits.
     /// - Parameter query: With its vector, if it has one.
     /// - Returns: Also the number of shards that the shared index ruled out.
     func gatherRecall(
         _ query: RecallQuery, by embedding: EmbeddingService?, _ caller: Caller
     ) async throws(OperationError) -> (found: Stamped<RecallResult>, skipped: Int) {
+        let caller = caller.requiring(query.namespace, orBelow: query.reach == .subtree)
         let (reach, part, vector) = (ShardReach(query), query.forOneShard, QueryVector(query.vector, by: embedding))
         let owners = owners(within: reach, caller) ?? []
         let skipped = try await shardsToSkip(among: owners, for: query, vector, caller)
         var call = RecallCall(query: part, vector: vector)
-        var absent = Set<String>()
         // The scores of `ranking=vector` are cosines, which need no basis.
         if owners.count - skipped.count > 1, query.ranking != .vector {
             let survey = RecallSurveyCall(query: part, vector: vector)
             let surveys = try await gather(within: reach, caller) { skipped.contains($0) ? nil : survey }
             call.basis = RankingBasis(surveys.map(\.reply), for: query, now: now().text)
-            absent = caller.shardsLeftOut
         }
-        let parts = try await gather(within: reach, caller) { skipped.contains($0) || absent.contains($0) ? nil : call }
+        let parts = try await gather(within: reach, caller) { skipped.contains($0) ? nil : call }
         return (merge(parts) { RecallResult(merging: $0, for: query) }, skipped.count)
     }
 
     func gatherSearch(_ query: SearchQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
+        let caller = caller.requiring(query.namespace, orBelow: query.reachesSubtree)
         let reach = ShardReach(query.namespace, orBelow: query.reachesSubtree)
         let surveys = try await gather(SearchSurveyCall(query: query), within: reach, caller)
         let call = SearchCall(query: query, basis: RankingBasis(surveys.map(\.reply), now: now().text))
-        let absent = caller.shardsLeftOut
-        return merge(try await gather(within: reach, caller) { absent.contains($0) ? nil : call }) { parts in
+        return merge(try await gather(call, within: reach, caller)) { parts in
             let rows = ScoredMemory.merged(parts, limit: max(0, query.limit))
             return Page(
                 count: rows.count, rows: .loaded(rows), continuation: rows.count == query.limit ? rows.last : nil)
@@ -168,6 +173,7 @@ extension MemoryOperations {
     func gatherNearest(
         to vector: QueryVector?, in namespace: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NearestResult> {
+        let caller = caller.requiring(namespace, orBelow: false)
         let call = NearestCall(vector: vector, namespace: namespace)
         let parts = try await gather(call, within: ShardReach(namespace, orBelow: false), caller)
         return merge(parts) { NearestResult(merging: $0) }
@@ -226,7 +232,8 @@ extension MemoryOperations {
         let own = embedding.flatMap { $0.model.tag == vector?.model ? $0 : nil }
         if own == nil, query.ranking == .vector {
             throw .unavailable(
-                "it has not loaded the model \(vector?.model ?? "of the query"); see `mneme model status`")
+                "shard '\(shardName ?? "")' has not loaded the model \(vector?.model ?? "of the query"); "
+                    + "see `mneme model status`")
         }
         return try await semanticQuery("recall", by: own, caller) { (reader, late, now) throws(StoreError) in
             var query = query
@@ -235,9 +242,4 @@ extension MemoryOperations {
             return try body(reader, query, now.text)
         }
     }
-}
-
-extension Caller {
-    /// The shards that a partial answer already lacks. Asking them again would double the wait.
-    fileprivate var shardsLeftOut: Set<String> { Set(missingShards?.names ?? []) }
 }

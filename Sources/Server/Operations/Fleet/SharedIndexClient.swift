@@ -103,8 +103,8 @@ extension MemoryOperations {
             (reader.sharedIndexTerms(of: query, now: now), try reader.subtreeRules())
         }.value
         guard let terms else { return [] }
-        let reached = Set(owners)
-        let clusters = fleet.shards.filter { reached.contains($0.name) }.map { shard in
+        // After a move, the index may still have a subtree under a shard that is no longer in reach.
+        let clusters = fleet.shards.map { shard in
             (name: shard.name, identity: withUnsafeBytes(of: shard.identity.bigEndian) { hexadecimal($0) })
         }
         let question: JSONValue = [
@@ -118,12 +118,13 @@ extension MemoryOperations {
         where chosen.count < index.shardsMax {
             chosen.insert(map.owner(of: namespace))
         }
-        guard !chosen.isDisjoint(with: reached) else { return [] }
-        // The index lacks the subtrees that may not be stored in its region, and the latest writes, which are most
-        // likely to be on this shard.
+        guard !chosen.isDisjoint(with: owners) else { return [] }
+        // The index lacks the subtrees that may not be stored in its region, and the latest writes. Those of a caller
+        // who names no shards are most likely on this one.
         chosen.formUnion(rules.shards(outside: answer["region"]?.stringValue, in: map))
-        chosen.insert(fleet.shardName)
+        chosen.formUnion(query.writtenShards + [fleet.shardName])
         let searched = Set(answer["searched"]?.arrayValue?.compactMap(\.stringValue) ?? [])
-        return Set(clusters.filter { searched.contains($0.identity) }.map(\.name)).subtracting(chosen)
+        return Set(clusters.filter { searched.contains($0.identity) }.map(\.name)).intersection(owners)
+            .subtracting(chosen)
     }
 }

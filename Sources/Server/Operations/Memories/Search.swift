@@ -95,6 +95,7 @@ extension MemoryOperations {
             let (first, last) = (Self.utcOffsetsMinutes.lowerBound, Self.utcOffsetsMinutes.upperBound)
             throw .invalid("utc_offset_minutes must be \(first) to \(last), such as -480 for 8 hours behind UTC")
         }
+        let caller = try reading(after: requested.writtenShards, caller)
         var query = requested
         query.limit = min(query.limit, Self.recallLimitMax)
         let reranker = try reranker(for: query, requested: reranks)
@@ -119,6 +120,17 @@ extension MemoryOperations {
             .filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
         if touches, !used.isEmpty { touch(used, caller) }
         return found.with(result)
+    }
+
+    /// Returns a caller whose reads see every write that these shards have acknowledged.
+    private func reading(after shards: [String], _ caller: Caller) throws(OperationError) -> Caller {
+        guard !shards.isEmpty else { return caller }
+        if let unknown = Set(shards).subtracting(service.fleet()?.shards.map(\.name) ?? []).min() {
+            throw .invalid("after names '\(Validation.shortened(unknown))', which is not a shard of this fleet")
+        }
+        var caller = caller
+        if caller.consistency.isStale { caller.consistency = .linearizable }
+        return caller
     }
 
     /// - Returns: Also the number of shards that the shared index ruled out.
