@@ -5,6 +5,7 @@ import TextFormats
 /// One page of `GET /api/v2/feed`, with its values converted to what PostgreSQL accepts.
 struct FeedPage: Sendable {
     struct Fleet {
+        var id: String
         var root: String
         var shards: [String]
     }
@@ -48,7 +49,9 @@ struct FeedPage: Sendable {
         (self.identity, self.position, self.index, self.hasMore) = (identity, position, index, hasMore)
         self.clusterName = clusterName
         fleet = json["fleet"]?["root"]?.stringValue.map {
-            Fleet(root: $0, shards: json["fleet"]?["shards"]?.arrayValue?.compactMap(\.stringValue) ?? [])
+            Fleet(
+                id: json["fleet"]?["id"]?.stringValue ?? "", root: $0,
+                shards: json["fleet"]?["shards"]?.arrayValue?.compactMap(\.stringValue) ?? [])
         }
         completesVectors = withVectors && !hasMore
         completeIndex = json["complete_index"]?.integerValue

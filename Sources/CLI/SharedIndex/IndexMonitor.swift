@@ -47,11 +47,17 @@ package final class IndexMonitor: Sendable {
 
     package func failed(_ error: IndexError, topic: Topic) {
         state.withLock { $0.errors += 1 }
-        note("\(topic.rawValue) failed, and is being retried: \(error)", topic: topic)
+        note("\(subject(of: topic)) failed, and is being retried: \(error)", topic: topic)
     }
 
     package func recovered(topic: Topic) {
-        if state.withLock({ $0.notes.removeValue(forKey: topic) }) != nil { log("\(topic.rawValue) works again") }
+        if state.withLock({ $0.notes.removeValue(forKey: topic) }) != nil { log("\(subject(of: topic)) works again") }
+    }
+
+    /// Each shard of a fleet has its own feeder, so a message about feeding names the source.
+    private func subject(of topic: Topic) -> String {
+        let name = state.withLock { $0.name }
+        return topic == .feeding && !name.isEmpty ? "\(name): \(topic.rawValue)" : topic.rawValue
     }
 
     /// Takes the lag from the source's row, so that it is right whichever instance writes the pages.
@@ -121,6 +127,8 @@ package final class IndexMonitors: Sendable {
         monitors.withLock { $0.append(monitor) }
         return monitor
     }
+
+    func remove(_ monitor: IndexMonitor) { monitors.withLock { $0.removeAll { $0 === monitor } } }
 
     /// The metrics in Prometheus's text format.
     package var metrics: String {

@@ -21,7 +21,8 @@ enum IndexSchema {
         ALTER TABLE mneme.memories ALTER title SET STATISTICS 0, ALTER content SET STATISTICS 0,
             ALTER tags SET STATISTICS 0, ALTER metadata SET STATISTICS 0, ALTER words SET STATISTICS 0;
         ALTER TABLE mneme.refused ALTER reason SET STATISTICS 0
-        """
+        """,
+        "ALTER TABLE mneme.sources ADD fleet text, ADD shard text",
     ]
     static var version: Int { migrations.count }
     /// The advisory lock under which tables are created. It spells "mneme".

@@ -13,16 +13,18 @@ package struct IndexWait {
     package func run(_ feeds: [Feed], index: Int?, withVectors: Bool) async throws(IndexError) {
         for feed in feeds {
             let head = try await feed.head()
-            try await run(index: index ?? head.index, withVectors: withVectors) { $0.identity == head.identity }
+            try await run(index: index ?? head.index, withVectors: withVectors) { sources in
+                sources.first { $0.identity == head.identity }
+            }
         }
     }
 
-    /// Waits for the source that `isWanted` selects.
-    package func run(index: Int, withVectors: Bool, _ isWanted: (Source) -> Bool) async throws(IndexError) {
+    /// Waits for the source that `select` returns.
+    package func run(index: Int, withVectors: Bool, _ select: ([Source]) -> Source?) async throws(IndexError) {
         // Later writes must not prolong the wait. The log index is no bound, because a move raises a shard's versions.
         var versionMax: Int?
         while true {
-            let source = try Source.all(in: database).first(where: isWanted)
+            let source = select(try Source.all(in: database))
             var problem = Self.problem(of: source, index: index)
             let awaitsVectors = problem == nil && withVectors
             if awaitsVectors, let source {

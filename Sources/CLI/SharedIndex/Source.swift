@@ -19,8 +19,17 @@ package struct Source: Sendable {
     let modelNumber: Int?
     package let lagSeconds: Double
     let silentSeconds: Double
+    /// The identity of the source's fleet, and its name there, which may differ from `name`. Nil outside a fleet.
+    let fleet: String?
+    let shard: String?
 
     var vectorTable: String? { modelNumber.map(IndexSchema.vectorTable(number:)) }
+
+    /// Returns the source with this name, or else the only one that is a shard of this name.
+    package static func named(_ name: String, among sources: [Source]) -> Source? {
+        let shards = sources.filter { $0.shard == name }
+        return sources.first { $0.name == name } ?? (shards.count == 1 ? shards[0] : nil)
+    }
 
     /// A warning if nobody feeds this source, because deletions then do not reach its rows.
     package var silenceWarning: String? {
@@ -31,11 +40,15 @@ package struct Source: Sendable {
 
     /// Returns the sources, or only the one with this identity. A database without tables has none.
     package static func all(in database: Database, identity: String? = nil) throws(IndexError) -> [Source] {
-        guard try IndexSchema.installedVersion(database) > 0 else { return [] }
+        let version = try IndexSchema.installedVersion(database)
+        guard version > 0 else { return [] }
+        guard version == IndexSchema.version else {
+            throw IndexError("the tables are of an earlier release; start this release's `mneme-index run` first")
+        }
         return try database.run(
             """
             SELECT name, identity, cluster_name, endpoints, position, complete_index, vectors_index, progress, model,
-                model_number, extract(epoch FROM now() - complete_at), extract(epoch FROM now() - fed_at)
+                model_number, extract(epoch FROM now() - complete_at), extract(epoch FROM now() - fed_at), fleet, shard
             FROM mneme.sources WHERE $1::text IS NULL OR identity = $1 ORDER BY name
             """, identity
         ).rows.map { row in
@@ -43,11 +56,12 @@ package struct Source: Sendable {
                 name: row[0], identity: row[1], clusterName: row[2], endpoints: row[3], position: row[4],
                 completeIndex: row.integer(5), vectorsIndex: row.integer(6), progress: row.double(7),
                 model: row.values[8], modelNumber: row.integer(9), lagSeconds: max(0, row.double(10) ?? 0),
-                silentSeconds: row.double(11) ?? 0)
+                silentSeconds: row.double(11) ?? 0, fleet: row.values[12], shard: row.values[13])
         }
     }
 
-    /// Gives a cluster its row, unless it has one. A restored cluster takes over the row of its original.
+    /// Gives a cluster its row, unless it has one. A restored cluster takes over the row of its original, and a shard
+    /// that of the one whose name it has taken.
     /// - Parameters:
     ///   - wanted: The name that the operator chose.
     ///   - feed: Its shard's name is the default, or else the cluster's.
@@ -64,8 +78,10 @@ package struct Source: Sendable {
             )
         }
         let base = RestoredName.base(of: head.clusterName)
-        var originals = sources.filter {
-            base != head.clusterName && RestoredName.base(of: $0.clusterName) == base && $0.name == wanted ?? $0.name
+        var originals = sources.filter { source in
+            guard source.name == wanted ?? source.name else { return false }
+            if let fleet = head.fleet { return source.fleet == fleet.id && source.shard == feed.shard }
+            return base != head.clusterName && RestoredName.base(of: source.clusterName) == base
         }
         if originals.count > 1 { originals.removeAll { $0.endpoints != endpoints } }
         if originals.count == 1, try await originals[0].handOver(to: head, in: database) { return }
@@ -114,6 +130,16 @@ package struct Source: Sendable {
         }
     }
 
+    /// Deletes the sources of the shards that a fleet has removed, and returns their names.
+    static func removeFormerShards(of fleet: FeedPage.Fleet, in database: Database) throws(IndexError) -> [String] {
+        // Another instance may be feeding a shard that joined after the page was read.
+        let former = try all(in: database).filter {
+            $0.fleet == fleet.id && !fleet.shards.contains($0.shard ?? "") && $0.silentSeconds > takeoverSeconds
+        }
+        for source in former { try remove(source.name, in: database) }
+        return former.map(\.name)
+    }
+
     private static func require(_ name: String, in database: Database) throws(IndexError) {
         guard try all(in: database).contains(where: { $0.name == name }) else {
             throw IndexError("the index has no cluster named '\(name)'; `mneme-index status` lists them")
@@ -133,7 +159,7 @@ package struct Source: Sendable {
     }
 }
 
-/// Sleeps. No task of this program is ever cancelled, because a signal ends the process.
+/// Sleeps, unless the task is cancelled.
 func pause(seconds: Double) async {
     // Only cancellation throws.
     try? await Task.sleep(for: .seconds(max(0, seconds)))

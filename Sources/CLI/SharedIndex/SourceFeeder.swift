@@ -20,13 +20,13 @@ struct SourceFeeder: Sendable {
     /// Whether this feeder logs what concerns the whole database, which the others of its process would repeat.
     let logsForDatabase: Bool
     let vectorIndexer: VectorIndexer
-    /// Receives the fleet that each page names.
+    /// Receives the fleet that the first page names, and then each page of the root, whose list of shards is the newest.
     let onFleet: @Sendable (FeedPage.Fleet) -> Void
 
-    /// Runs until an error occurs that retrying cannot cure. Returns if the feed names no shard but leads to a fleet,
-    /// because the endpoints may then be of different shards.
+    /// Runs until it is cancelled, or an error occurs that retrying cannot cure. Returns if the feed names no shard but
+    /// leads to a fleet, because the endpoints may then be of different shards.
     func run() async throws(IndexError) {
-        while true {
+        while !Task.isCancelled {
             do throws(IndexError) {
                 let database = try Database(address)
                 try IndexSchema.migrate(database)
@@ -49,7 +49,7 @@ struct SourceFeeder: Sendable {
         var vectors = try VectorExtension(database, creates: true)
         var nextSurvey = ContinuousClock.now
         var ahead: (position: String, page: Task<FeedPage?, Never>)?
-        while let source = try Source.all(in: database, identity: identity).first {
+        while !Task.isCancelled, let source = try Source.all(in: database, identity: identity).first {
             monitor.observed(source)
             if nextSurvey <= .now {
                 try survey(source, &vectors, in: database)
@@ -65,7 +65,7 @@ struct SourceFeeder: Sendable {
                 page = try await feed.page(after: source.position, withVectors: withVectors, waits: true)
             }
             guard page.identity == identity, page.fleet == nil || feed.shard != nil else { return }
-            if let fleet = page.fleet { onFleet(fleet) }
+            if let fleet = page.fleet, fleet.root == feed.shard { try track(fleet, in: database) }
             // The node prepares the next page while this one is written.
             let fetchNext: @Sendable () async -> FeedPage? = {
                 // After a failure the page is requested again, which reports the error.
@@ -81,6 +81,13 @@ struct SourceFeeder: Sendable {
             }
             try report(page, refusals, of: source, in: database)
             if !page.hasMore { await pause(seconds: 0.05) }
+        }
+    }
+
+    private func track(_ fleet: FeedPage.Fleet, in database: Database) throws(IndexError) {
+        onFleet(fleet)
+        for name in try Source.removeFormerShards(of: fleet, in: database) {
+            monitor.log("\(name): removed from the index, because the shard has left the fleet")
         }
     }
 
@@ -103,13 +110,14 @@ struct SourceFeeder: Sendable {
         try database.run(
             """
             UPDATE mneme.sources SET position = $4, log_index = $5, complete_index = $6, progress = $7, endpoints = $8,
-                fed_at = now(),
+                fed_at = now(), fleet = $11, shard = $12,
                 complete_at = CASE WHEN $6::bigint IS NULL THEN complete_at ELSE now() - $9 * interval '1s' END,
                 vectors_index = CASE WHEN $6::bigint IS NULL THEN NULL WHEN $10 THEN $5 ELSE vectors_index END
             WHERE name = $1 AND identity = $2 AND position = $3 AND log_index <= $5
                 AND (SELECT version FROM mneme.schema_version) = \(IndexSchema.version)
             """, source.name, source.identity, source.position, page.position, page.index, page.completeIndex,
-            page.progress, feed.endpoints, (ContinuousClock.now - page.completeAt) / .seconds(1), page.completesVectors
+            page.progress, feed.endpoints, (ContinuousClock.now - page.completeAt) / .seconds(1), page.completesVectors,
+            page.fleet?.id, feed.shard
         ).count == 1
     }
 

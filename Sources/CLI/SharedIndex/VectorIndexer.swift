@@ -41,9 +41,12 @@ struct VectorIndexer: Sendable {
         // Building an index waits for all older transactions.
         try database.run("SET lock_timeout = 0")
         while true {
+            // The first build also waits for the other sources, because a fleet's smallest shard is copied long before
+            // its largest.
             let models = try database.run(
                 """
-                SELECT number, dimensions, bool_or(vectors_index IS NOT NULL)
+                SELECT number, dimensions, bool_or(vectors_index IS NOT NULL) AND NOT EXISTS (
+                    SELECT FROM mneme.sources WHERE vectors_index IS NULL AND fed_at > now() - interval '10s')
                 FROM mneme.models JOIN mneme.sources ON model_number = number WHERE dimensions <= $1 GROUP BY number
                 """, Self.dimensionsMax)
             var added = 0

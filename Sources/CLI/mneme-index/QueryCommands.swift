@@ -31,7 +31,7 @@ struct WaitCommand: AsyncParsableCommand {
         }
         let wait = IndexWait(try options.database(), seconds: seconds)
         if let name = match?.1, let index {
-            try await wait.run(index: index, withVectors: vectors) { $0.name == name }
+            try await wait.run(index: index, withVectors: vectors) { Source.named(String(name), among: $0) }
         } else {
             let feeds = try await options.feed().ofEachShard()
             guard index == nil || feeds.count == 1 else {

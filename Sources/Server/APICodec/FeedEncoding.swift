@@ -8,7 +8,10 @@ extension JSONWriter {
         beginObject()
         member("cluster", .string(cluster))
         member("cluster_name", .string(page.clusterName))
-        if let fleet = page.fleet { member("fleet", ["root": .string(fleet.root), "shards": .strings(fleet.shards)]) }
+        if let fleet = page.fleet {
+            let id = String(fleet.id, radix: 16)
+            member("fleet", ["id": .string(id), "root": .string(fleet.root), "shards": .strings(fleet.shards)])
+        }
         member("position", .string(page.position.description))
         member("index", .number(page.position.index))
         member("complete_index", page.completeIndex.map(JSONValue.number) ?? .null)

@@ -65,8 +65,8 @@ public struct FeedPage: Sendable {
     public var restart: Restart?
     /// The name that the operator gave the cluster. The store does not know it, so the node fills it in.
     public var clusterName = ""
-    /// The fleet that the cluster is a shard of, as its root's name and those of all shards.
-    public var fleet: (root: String, shards: [String])?
+    /// The fleet that the cluster is a shard of, as its identity, its root's name and those of all shards.
+    public var fleet: (id: UInt64, root: String, shards: [String])?
     /// The model of all vectors. If it changes, the follower deletes the vectors that it has.
     public var model: String?
     /// Whether the next page has more to deliver, even if nothing else is written.
@@ -87,9 +87,13 @@ public struct FeedPage: Sendable {
     public var linkRange: Range<LinkKey>?
     public var vectors: [Vectors] = []
 
-    /// The log index through which the follower now has all writes of memories and links, or nil during a walk.
+    /// Whether the shard has taken over memories that the change stream does not name yet.
+    var awaitsArrivals = false
+
+    /// The log index through which the follower now has all writes of memories and links, or nil during a walk and
+    /// while a subtree arrives.
     public var completeIndex: UInt64? {
-        position.walk == nil ? max(Change.index(ofNumber: position.change + 1), 1) - 1 : nil
+        position.walk == nil && !awaitsArrivals ? max(Change.index(ofNumber: position.change + 1), 1) - 1 : nil
     }
 }
 

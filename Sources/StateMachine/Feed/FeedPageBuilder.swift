@@ -87,6 +87,7 @@ private struct FeedPageBuilder {
     /// Each source is read only if those before it are exhausted, so that neither a walk nor vectors cause a gap.
     mutating func finish() throws(StoreError) -> FeedPage {
         page.hasMore = true
+        page.awaitsArrivals = reader.fleet?.move?.phase == .active
         if try addChanges(), try addExpiries(), try addWalk(), try addNewVectors() { page.hasMore = false }
         switch page.position.walk {
         case .memories(let row): page.progress = min(1, Double(row) / Double(max(1, reader.allocatedRowCount)))

@@ -16,11 +16,11 @@ enum FeedDescriptions {
 
     private static let page: Shape = [
         "cluster": .text.described("The identity, which a restore changes."), "cluster_name": .text,
-        "fleet?": Shape.object(["root": .text, "shards": .texts])
+        "fleet?": Shape.object(["id": .text, "root": .text, "shards": .texts])
             .described("Each shard has its own feed. Choose it with the header `X-Mneme-Shard`."),
         "position": .text.described("The `after` of the next request. Store it with the rows."),
         "index": .count.described("The log index of the state that the page was read from."),
-        "complete_index": .count.orNull.described("The copy now has all writes up to this index; null during a walk."),
+        "complete_index": .count.orNull.described("The copy has all writes up to this index; null while rows are due."),
         "more": .flag.described("Whether the next page is ready."),
         "lag_ms": .count.described("The age of the oldest change that has not been delivered."),
         "restart": .text.orNull.described("Why a walk begins: `start`, `gap`, `cluster`, `grants` or `clock`."),

@@ -47,7 +47,7 @@ extension MemoryOperations {
             try reader.feed(query, cluster: cluster, nowNanoseconds: now.nanoseconds)
         }
         page.value.clusterName = await service.status().clusterID
-        page.value.fleet = service.fleet().map { ($0.map.root, $0.shards.map(\.name)) }
+        page.value.fleet = service.fleet().map { ($0.id, $0.map.root, $0.shards.map(\.name)) }
         return page
     }
 
