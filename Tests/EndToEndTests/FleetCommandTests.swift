@@ -50,10 +50,12 @@ import Testing
             let root = "--endpoints \(fixture.http(1))"
             try await fixture.expect(0, "store -n org/eu -T Berlin -c opens \(root)")
             try await fixture.expect(1, "fleet add eu \(fixture.http(3)) \(root)", says: "nothing was changed")
+            try await fixture.expect(1, "fleet add eu \(fixture.http(1)) \(root)", says: "only an empty one")
             try await fixture.expect(1, "fleet status \(root)", says: "in no fleet")
             try await fixture.expect(0, "fleet add eu \(fixture.http(2)) \(root)", says: "now s1", "eu is in the fleet")
             try await fixture.expect(0, "fleet move org/eu --to eu \(root)")
             try await fixture.expect(0, "fleet backup saved \(root)")
+            try await fixture.expect(0, "backup one.tar \(root)", says: "only the shard s1")
 
             second.child.send(SIGKILL)
             _ = await second.ended()
@@ -61,10 +63,17 @@ import Testing
             try await fixture.expect(1, "fleet backup partial \(root)", says: "shard eu could not be saved")
             #expect(try !fixture.names().contains("partial"))
 
-            try await fixture.expect(0, "restore --from saved/eu.tar --data-dir n3 \(ProcessFixture.smallLog)")
-            try await fixture.startNode(3)
-            try await fixture.expect(0, "fleet replace eu \(fixture.http(3)) \(root)")
+            // At the former address, the restored copy must not pass for the shard.
+            try FileManager.default.removeItem(atPath: fixture.path + "/n2")
+            try await fixture.expect(0, "restore --from saved/eu.tar --data-dir n2 \(ProcessFixture.smallLog)")
+            try await fixture.startNode(2)
+            for command in ["fleet status --check", "fleet backup outdated", "doctor"] {
+                let node = command == "doctor" ? "--endpoints \(fixture.http(2))" : root
+                try await fixture.expect(1, "\(command) \(node)", says: "fleet replace eu")
+            }
+            try await fixture.expect(0, "fleet replace eu \(fixture.http(2)) \(root)")
             try await fixture.expect(0, "list -n org/eu \(root)", says: "Berlin")
+            try await fixture.expect(1, "fleet remove eu \(root)", says: "owns org/eu/**")
         }
     }
 }

@@ -61,6 +61,18 @@ import Testing
         #expect(peers == tenRounds + tenRounds)
     }
 
+    @Test func `a change of the own addresses goes to a seed at once, and is pushed for a while`() {
+        var gossip = Self.node(hasSeeds: true)
+        _ = gossip.step(.tick)
+        let moved = Self.record(1, version: 2, [NodeSite(node: 1, url: "http://new-1")])
+        _ = gossip.step(.records([moved]))
+        let rounds = (0..<30).map { _ in gossip.step(.tick) }
+        let push = Gossip.Effect.send(
+            GossipMessage(fleet: 7, .records([moved], wanted: [])), to: .node(url: "http://old-2"))
+        #expect(rounds.count { $0.contains(push) } == 16)
+        #expect(rounds[0].contains { if case .send(_, .seed) = $0 { true } else { false } })
+    }
+
     @Test func `a table that exceeds one message arrives in several rounds`() {
         var (full, empty) = (Self.node(shards: 300), Self.node(shards: 300))
         _ = full.step(.records((2...300).map { Self.record($0, [NodeSite(node: 1)]) }))

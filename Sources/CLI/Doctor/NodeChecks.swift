@@ -15,7 +15,7 @@ enum NodeChecks {
         case .success(let report):
             let status = report.document
             let groups: [[Finding]] = [
-                [raftStatus(report)], disk(status["storage"]),
+                [raftStatus(report)], shard(status["shard"]), disk(status["storage"]),
                 clock(status["clock"], leadSeconds: probe.clockLeadSeconds),
                 keys(status["keys"]), transport(report), certificates(status["tls"]),
                 ModelChecks.findings(of: probe.model ?? status["model"]),
@@ -118,6 +118,11 @@ enum NodeChecks {
             return [.ok(.clock, "the node's clock agrees with this machine's")]
         }
         return [.warning(.clock, "the node's clock is \(words(leadSeconds)) this machine's", MachineChecks.clockAdvice)]
+    }
+
+    private static func shard(_ shard: JSONValue?) -> [Finding] {
+        guard let problem = shard?["problem"]?.stringValue else { return [] }
+        return [.problem(.node, problem, "mneme fleet status, through another shard")]
     }
 
     private static func keys(_ keys: JSONValue?) -> [Finding] {

@@ -18,9 +18,22 @@ struct AuthFlags: ParsableArguments {
         help: ArgumentHelp(
             "IP addresses or certificate fingerprints of peers that may sync without a key.", valueName: "a,b"))
     var syncFrom: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "In a fleet, refuse keys after this long without contact with the root, such as 1h. (default: never)",
+            valueName: "time"), transform: TimeSpan.seconds)
+    var maxKeyStaleness: Int64?
+
+    func validate() throws {
+        // The root confirms the keys every ten seconds.
+        guard maxKeyStaleness ?? .max >= 30 else { throw ValidationError("--max-key-staleness must be at least 30s") }
+    }
 
     func options() throws -> AuthOptions {
-        try AuthOptions(sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
+        var options = try AuthOptions(
+            sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
+        options.keyStalenessSecondsMax = maxKeyStaleness
+        return options
     }
 
     func sharedKey() throws -> String? {

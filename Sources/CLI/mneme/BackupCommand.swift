@@ -58,6 +58,12 @@ struct BackupCommand: ParsableCommand {
             let outcome = try await progress.showing(onSignal: download.abandon) { [path, force] in
                 try await download.run(to: path, mayReplace: force)
             }
+            // The backup is complete, so a failure here must not fail the command.
+            let shard = try? await nodes.document("GET", "/cluster/v1/status")["shard"]
+            if let shard {
+                Console.error(
+                    "warning: this backup has only the shard \(shard.cell("name")); `mneme fleet backup` saves all")
+            }
             guard let keep, let file = outcome.path else { return report(outcome, removed: nil) }
             let retention = BackupRetention(
                 directory: path.hasSuffix("/") ? String(path.dropLast()) : path, manifest: outcome.manifest)
@@ -66,7 +72,8 @@ struct BackupCommand: ParsableCommand {
                 throw ToolError("the backup was not verified, so no older one was removed; it is in \(aside): \(error)")
             }
             report(outcome, removed: try retention.keep(keep, including: file))
-            try await record(outcome, in: nodes)
+            // A fleet's registers are on its root, whose backup would seem recent.
+            if shard?["is_root"] != false { try await record(outcome, in: nodes) }
         }
 
         /// Stores the time of a verified backup in the cluster, whose metrics then show its age.

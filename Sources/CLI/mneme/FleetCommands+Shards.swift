@@ -4,7 +4,7 @@ import ClusterTools
 import JSON
 import Posix
 
-/// The commands that found a fleet, add a shard and replace one.
+/// The commands that found a fleet, and add, replace and remove its shards.
 extension FleetCommands {
     struct Init: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -51,13 +51,13 @@ extension FleetCommands {
         func run() async throws {
             let fleet = FleetClient(try client.client())
             let (urls, key) = (try client.shardURLs(addresses), try shardKeyFile.map(KeyFile.text))
-            if try await fleet.status() == nil { try await found(fleet) }
-            let answer = try await fleet.add(name, at: urls, key: key)
-            guard !client.json else { return print(answer.text) }
-            print("done: \(name) is in the fleet; give it a subtree with: mneme fleet place PATTERN --shard \(name)")
+            if try await fleet.status() == nil { try await found(fleet, adding: urls, key: key) }
+            client.report(
+                try await fleet.add(name, at: urls, key: key), about: name,
+                "\(name) is in the fleet; give it a subtree with: mneme fleet place PATTERN --shard \(name)")
         }
 
-        private func found(_ fleet: FleetClient) async throws {
+        private func found(_ fleet: FleetClient, adding urls: [String], key: String?) async throws {
             let root = LocalFleet.shardName(0)
             guard name != root else {
                 throw ToolError(
@@ -73,14 +73,8 @@ extension FleetCommands {
                     "the new shard could not reach this cluster at \(local); first run `mneme fleet init --addresses URLS`"
                 )
             }
-            // A cluster cannot leave its fleet, so a mistyped address must not found one.
-            let reasons = await ClusterPoller(endpoints: nodes).poll().compactMap { result in
-                if case .unreachable(let reason) = result { reason } else { nil }
-            }
-            guard reasons.count < nodes.count else {
-                throw ToolError(
-                    "nothing was changed, because the new cluster does not respond: \(nodes[0]): \(reasons[0])")
-            }
+            // A root cannot leave its fleet, so a cluster that cannot join must not found one.
+            try await fleet.add(name, at: urls, key: key, isDryRun: true)
             try await fleet.found(as: root, at: try client.shardURLs(nil))
             Console.error("note: this cluster is now \(root), the root of a new fleet")
         }
@@ -96,24 +90,64 @@ extension FleetCommands {
 
                 Stop the former shard first. The restored one drops the subtrees that have moved away since the backup. \
                 Those that have moved in are missing, and this command lists them.
+
+                If a shard is lost and has no backup, --empty gives its subtrees to a new cluster, without their data.
                 """)
 
         @Argument(help: "Name of the shard.")
         var name: String
-        @Argument(help: "Comma-separated URLs at which other shards reach the restored nodes.")
+        @Argument(help: "Comma-separated URLs at which other shards reach the new nodes.")
         var addresses: String
+        @Flag(help: "The cluster is new and empty. The shard's data is given up.")
+        var empty = false
+        @Option(help: ArgumentHelp("With --empty: file with an admin key of the new cluster.", valueName: "file"))
+        var shardKeyFile: String?
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await FleetClient(try client.client()).replace(name, at: try client.shardURLs(addresses))
-            guard !client.json else { return print(answer.text) }
-            print("done: the restored cluster serves as \(name)")
-            for warning in answer.texts("warnings") { Console.error("warning: \(warning)") }
+            let answer = try await FleetClient(try client.client()).replace(
+                name, at: try client.shardURLs(addresses), isEmpty: empty, key: try shardKeyFile.map(KeyFile.text))
+            client.report(answer, about: name, "the cluster at these addresses serves as \(name)")
+        }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Remove a shard that owns nothing.",
+            discussion: """
+                mneme fleet move org/eu --to s2
+                mneme fleet remove s3
+
+                The shard need not be running. Its audit log and its subscriptions go with it.
+                """)
+
+        @Argument(help: "Name of the shard.")
+        var name: String
+        @OptionGroup var client: ClientArguments
+
+        func run() async throws {
+            client.report(
+                try await FleetClient(try client.client()).remove(name), about: name,
+                "\(name) is removed; stop its nodes and delete their data, which holds the fleet's secret")
         }
     }
 }
 
 extension ClientArguments {
+    /// Prints the result of a change to the list of shards.
+    fileprivate func report(_ answer: JSONValue, about shard: String, _ done: String) {
+        guard !json else { return print(answer.text) }
+        if answer.texts("pending_shards").contains(shard) {
+            print(
+                "under way: \(shard) serves nothing until it has reached the root; "
+                    + "check that its nodes can connect to the root's addresses in `mneme fleet status`")
+        } else {
+            print("done: \(done)")
+        }
+        for warning in answer.texts("warnings") { Console.error("warning: \(warning)") }
+        answer.warnOfPendingShards()
+    }
+
     /// Returns the base URLs of a shard's nodes.
     /// - Parameter addresses: Written like `--endpoints`, which is also the default.
     fileprivate func shardURLs(_ addresses: String?) throws -> [String] {

@@ -20,6 +20,7 @@ struct FleetCommands: ParsableCommand {
             """,
         subcommands: [
             Up.self, Status.self, Init.self, Add.self, Place.self, Move.self, Abort.self, Backup.self, Replace.self,
+            Remove.self,
         ])
 
     struct Up: AsyncParsableCommand {
@@ -77,11 +78,11 @@ struct FleetCommands: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show the shards, and which subtrees each owns.",
             discussion: """
-                UP counts the nodes that respond to this command. EPOCH is the number of the last move that a shard \
+                UP counts the nodes that respond and serve the shard. EPOCH is the number of the last move that a shard \
                 gave or took. The root owns every namespace that no placement covers.
                 """)
 
-        @Flag(help: "Exit with 1 unless every shard has a leader and all its nodes respond.")
+        @Flag(help: "Exit with 1 unless every shard has a leader, the newest settings and all its nodes up.")
         var check = false
         @OptionGroup var client: ClientArguments
 

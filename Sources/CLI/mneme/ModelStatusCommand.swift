@@ -63,6 +63,7 @@ struct ModelClearCommand: AsyncParsableCommand {
 
     func run() async throws {
         let response = try await client.memoryClient().document("DELETE", "/cluster/v1/model")
+        response.warnOfPendingShards()
         guard !client.json else { return print(response.text) }
         let outcome = response["cleared"]?.boolValue == true ? "done" : "no model was chosen"
         print("\(outcome): each node uses the model that its own settings name")

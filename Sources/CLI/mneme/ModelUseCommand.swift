@@ -43,6 +43,7 @@ struct ModelUseCommand: AsyncParsableCommand {
         let response = try await client.document("PUT", "/cluster/v1/model", body: body)
         let tag = response["model"]?.stringValue ?? name
         if let warning = response["warning"]?.stringValue { Console.error("warning: \(warning)") }
+        response.warnOfPendingShards()
         var isDone = response["state"]?.stringValue == "done"
         if !isDone, change.wait > 0 { isDone = try await wait(for: tag, client) }
         if change.client.json {

@@ -34,7 +34,7 @@ struct SubtreesCommand: AsyncParsableCommand {
             do { body["governance"] = try policy.map { try JSONValue.parse($0) } } catch {
                 throw ValidationError(#"--policy must be JSON, such as '{"write":"registered"}': \#(error)"#)
             }
-            body["regions"] = regions.map { .array($0.split(separator: ",").map { .string(String($0)) }) }
+            body["regions"] = regions.map { .array($0.commaParts.map(JSONValue.string)) }
             let response = try await client.client().document("PUT", SubtreesCommand.path, body: body)
             SubtreesCommand.report(response, SubtreesCommand.table([response]), client)
         }
@@ -71,14 +71,10 @@ struct SubtreesCommand: AsyncParsableCommand {
         response.warnOfPendingShards()
     }
 
-    private static func names(_ list: JSONValue?) -> String {
-        (list?.arrayValue ?? []).compactMap(\.stringValue).joined(separator: ",")
-    }
-
     private static func table(_ rules: [JSONValue]) -> String {
         var table = TextTable(["SUBTREE", "REGIONS", "POLICY"].map { ($0, .left) })
         for rule in rules {
-            let regions = names(rule["regions"])
+            let regions = rule.texts("regions").joined(separator: ",")
             table.add([
                 rule.cell("pattern"), regions.isEmpty ? "any" : regions, rule["governance"]?.objectValue?.text ?? "-",
             ])

@@ -4,10 +4,14 @@ import StateMachine
 /// One node's table of the addresses of all shards, and the protocol that keeps it current.
 ///
 /// In each round the node compares its table with that of one random node, and the two exchange the records that
-/// differ. It has no clock, does no I/O, and never judges whether a node is alive.
+/// differ. For some rounds after a record has changed, it also sends that to a second node. It has no clock, does no
+/// I/O, and never judges whether a node is alive.
 public struct Gossip: Sendable {
     /// Every round with such a number goes to a seed, so that groups that have lost each other's addresses meet again.
     static let seedInterval = 10
+    /// How many rounds a changed record is pushed. That takes one message where an exchange takes three or four, so it
+    /// helps most when messages are lost.
+    static let pushRounds = 16
     /// The limit on records in one message. Later rounds carry the rest.
     static let recordsMax = 128
 
@@ -47,6 +51,8 @@ public struct Gossip: Sendable {
     /// Has an entry for each listed shard's identity, which is empty until a record arrives.
     private var table: [UInt64: Sites] = [:]
     private var hash: UInt64 = 0
+    /// The shard whose record changed last.
+    private var changed: (identity: UInt64, roundsLeft: Int) = (0, 0)
 
     /// - Parameter own: The identity of this node's cluster, and the node's id in it.
     public init(fleet: UInt64, own: (identity: UInt64, node: UInt64), hasSeeds: Bool, randomSeed: UInt64) {
@@ -74,7 +80,7 @@ public struct Gossip: Sendable {
         switch input {
         case .shards(let listed): list(listed)
         case .records(let records): merge(records)
-        case .tick: beginRound()
+        case .tick: beginRound() + pushChange()
         case .received(let message): message.fleet == fleet ? receive(message.content) : []
         }
     }
@@ -98,6 +104,10 @@ public struct Gossip: Sendable {
             table[record.identity] = record.sites
             hash ^= Self.hash(record.identity, known) ^ Self.hash(record.identity, record.sites.version)
             effects = [.save]
+            guard known > 0 else { continue }
+            changed = (record.identity, Self.pushRounds)
+            // If this shard's addresses have changed, those of all others may have too. The next round asks a seed.
+            if record.identity == own.identity { round = 0 }
         }
         return effects
     }
@@ -114,6 +124,13 @@ public struct Gossip: Sendable {
         // Without seeds, the addresses with which the shards joined take their place.
         let peer = isSeedRound && hasSeeds ? .seed : randomNode(fromSettings: isSeedRound)
         return peer.map { [.send(GossipMessage(fleet: fleet, .hash(hash)), to: $0)] } ?? []
+    }
+
+    private mutating func pushChange() -> [Effect] {
+        guard changed.roundsLeft > 0 else { return [] }
+        changed.roundsLeft -= 1
+        guard let record = record(of: changed.identity), let peer = randomNode(fromSettings: false) else { return [] }
+        return [.send(GossipMessage(fleet: fleet, .records([record], wanted: [])), to: peer)]
     }
 
     private mutating func randomNode(fromSettings: Bool) -> Peer? {

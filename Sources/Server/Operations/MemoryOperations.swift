@@ -21,6 +21,7 @@ public final class MemoryOperations: Sendable {
     let rateLimiter: KeyRateLimiter
     let authCounters: AuthCounters
     let verifiedTokens = VerifiedTokens()
+    let settingsConfirmation = SettingsConfirmation()
     let feed: ChangeFeed
     let router = FleetRouter()
     let renewals: RecordRenewals

@@ -136,7 +136,7 @@ extension Database {
             }
         case .rotation: return []
         case .shard:
-            return fleet.shards.filter { key?.elementsEqual($0.name.utf8) ?? true }.map {
+            return fleet.entries.filter { key?.elementsEqual($0.name.utf8) ?? true }.map {
                 Setting(.shard, key: Array($0.name.utf8), value: $0.encoded)
             }
         }
@@ -265,8 +265,8 @@ extension ApplyContext {
         guard let old = fleet else { return }
         state.settingsVersion = max(state.settingsVersion, old.settingsVersion)
         if state.map != old.map { try note(.map, key: [], in: &state) }
-        let known = Set(old.shards)
-        for shard in state.shards where !known.contains(shard) {
+        let known = Set(old.entries)
+        for shard in state.entries where !known.contains(shard) {
             try note(.shard, key: Array(shard.name.utf8), in: &state)
         }
     }

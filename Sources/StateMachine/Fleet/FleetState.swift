@@ -17,8 +17,8 @@ public struct FleetState: Hashable, Sendable {
     public var secret: [UInt8]
     /// The name of this shard.
     public var shardName: String
-    /// Ordered by number.
-    public var shards: [Shard]
+    /// All shards in the order of their numbers, including those that were removed.
+    private(set) var entries: [Shard]
     public var map: FleetMap
     /// The version of the root's settings that this shard has committed. It rises with each change.
     public var settingsVersion: UInt64
@@ -39,7 +39,7 @@ public struct FleetState: Hashable, Sendable {
         self.id = id
         self.secret = secret
         self.shardName = shardName
-        self.shards = shards
+        entries = shards
         self.map = map
         self.settingsVersion = settingsVersion
         self.move = move
@@ -49,19 +49,24 @@ public struct FleetState: Hashable, Sendable {
     /// The number of the last move that this shard gave or took.
     public var epoch: UInt64 { map.epoch(of: shardName) }
     public var settingsCursor: SettingsCursor { unfinishedSettings ?? SettingsCursor(version: settingsVersion) }
+    /// The present shards, in the order of their numbers.
+    public var shards: [Shard] { entries.filter { !$0.isRemoved } }
     /// This shard's own entry in `shards`.
     public var ownShard: Shard? { shard(named: shardName) }
+    /// Whether this shard has been removed from the fleet.
+    public var isRemoved: Bool { entry(named: shardName)?.isRemoved == true }
 
-    public func shard(named name: String) -> Shard? { shards.first { $0.name == name } }
+    public func shard(named name: String) -> Shard? { entry(named: name).flatMap { $0.isRemoved ? nil : $0 } }
+    func entry(named name: String) -> Shard? { entries.first { $0.name == name } }
 
-    /// Adds or replaces an entry of `shards`. If that makes another cluster this shard, the store is from a backup: a
+    /// Adds or replaces an entry. If that makes another cluster this shard, the store is from a backup: a
     /// move in it is over, and it may have rows that have moved away since.
     mutating func list(_ shard: Shard) {
         if shard.name == shardName, let former = ownShard, former.identity != shard.identity {
             (move, hasStrayRows, lastStrayItem) = (nil, true, nil)
         }
-        shards.removeAll { $0.name == shard.name }
-        shards.insert(shard, at: shards.firstIndex { $0.number > shard.number } ?? shards.count)
+        entries.removeAll { $0.name == shard.name }
+        entries.insert(shard, at: entries.firstIndex { $0.number > shard.number } ?? entries.count)
     }
 
     public func ownership(of namespace: String) -> Ownership {
@@ -94,7 +99,7 @@ extension FleetState: CommandBody {
         writer.fixed64(id)
         writer.blob(secret)
         writer.text(shardName)
-        writer.bodies(shards)
+        writer.bodies(entries)
         map.write(to: &writer)
         writer.varint(settingsVersion)
         writer.varint(adoptedPages)
@@ -108,7 +113,7 @@ extension FleetState: CommandBody {
         id = try reader.fixed64("fleet")
         secret = try reader.blob("secret", max: Self.secretBytes)
         shardName = try reader.shardName()
-        shards = try reader.bodies("shards", countMax: Shard.countMax, as: Shard.self)
+        entries = try reader.bodies("shards", countMax: Shard.countMax, as: Shard.self)
         map = try FleetMap(from: &reader)
         settingsVersion = try reader.varint("settings version")
         adoptedPages = try reader.varint("pages")

@@ -13,6 +13,9 @@ public struct Shard: Hashable, Sendable {
     /// The base URLs of its nodes when it joined. Gossip carries later ones.
     public var addresses: [String]
 
+    /// A removed shard keeps an entry without addresses, so that every other shard learns of the removal.
+    var isRemoved: Bool { addresses.isEmpty }
+
     public init(name: String, number: UInt16, identity: UInt64, addresses: [String]) {
         self.name = name
         self.number = number

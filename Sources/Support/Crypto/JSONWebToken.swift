@@ -10,6 +10,7 @@ public struct JSONWebToken: Sendable {
     private static let separator = UInt8(ascii: ".")
 
     public let header: JSONObject
+    /// Without those that are null, which is how some libraries write a claim that was not set.
     public let claims: JSONObject
     private let signedBytes: [UInt8]
     private let signature: [UInt8]
@@ -23,7 +24,9 @@ public struct JSONWebToken: Sendable {
             let signature = Base64URL.decode(parts[2])
         else { return nil }
         self.header = header
-        self.claims = claims
+        var present = claims
+        for member in claims.members where claims[member.key]?.isNull == true { present[member.key] = nil }
+        self.claims = present
         self.signature = signature
         signedBytes = Array(bytes[..<parts[1].endIndex])
     }

@@ -44,6 +44,8 @@ import Testing
 
     @Test(arguments: [
         ("{'alg':'Ed25519','kid':'ISSUER'}", ""), ("{ 'alg':'EdDSA' }", ",'iss':'ISSUER'"),
+        ("{'alg':'EdDSA','kid':'a-thumbprint'}", ",'iss':'ISSUER'"),
+        ("{'alg':'EdDSA','kid':'ISSUER'}", ",'iss':null,'aud':null,'nbf':null"),
         ("{'alg':'EdDSA','kid':'ISSUER','typ':'JWT'}", ",'aud':['other','mneme'],'nbf':\(now + 60),'jti':'1'"),
     ])
     func `the standard's variants are accepted`(header: String, more: String) async throws {

@@ -40,6 +40,23 @@ import Testing
         await s2.bearing(token).store(401, in: "org/eu/a", by: nil)
     }
 
+    @Test func `a node refuses keys that the root has not confirmed within its limit`() async throws {
+        let fleet = try await TestFleet(shards: 2, placing: ["eu": "s2"]) { $1.auth.keyStalenessSecondsMax = 60 }
+        let (root, other) = (fleet.node("s1"), fleet.node("s2"))
+        let rootShard = try #require(fleet["s1"].service.fleet()?.ownShard)
+        await root.expect(201, "POST \(KeyedNode.keys)", KeyedNode.body("root", "admin:**"), by: nil)
+        for _ in 0..<2 {
+            for node in [root, other] { await node.store(503, in: "eu", by: "root") }
+            await root.expect(200, "GET memories?namespace=us", by: "root")
+            let status = await other.expect(200, "GET /cluster/v1/status", by: "root")
+            #expect(status["shard"]?["problem"]?.stringValue?.contains("--max-key-staleness") == true)
+            _ = try await fleet["s2"].operations.pullSettings(from: rootShard)
+            fleet.advance(seconds: 59)
+            await other.expect(200, "GET memories?namespace=eu", by: "root")
+            fleet.advance(seconds: 2)
+        }
+    }
+
     @Test func `a rule holds on every shard, and a standard cannot span them`() async throws {
         let rule = "'governance':{'write':'approve'}"
         await s1.expect(409, "POST namespaces", "{'namespace':'org/**',\(rule)}", by: nil)

@@ -7,7 +7,7 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// Founding a fleet, adding shards, spreading the settings, and replacing a shard with its backup.
+/// Founding a fleet, spreading the settings, and adding, replacing and removing shards.
 @Suite(.timeLimit(.minutes(2))) struct FleetMembershipTests {
     private static let (add, status) = ("POST /fleet/v1/shards", "GET /fleet/v1/status")
     private let fleet: TestFleet
@@ -105,10 +105,74 @@ import Testing
         expectSame(await s2.expect(200, "GET memories", by: nil)["count"], 1)
     }
 
-    @Test(arguments: ["join", "catch-up", "settings"], [TestNetwork.Fate.refused, .answerLost])
+    @Test func `every address must be a node of the one new cluster, and a dry run changes nothing`() async throws {
+        for (other, status) in [("typo", 503), ("s3", 409)] {
+            await s1.expect(status, Self.add, "{'name':'s2','addresses':['s2','\(other)']}", by: "root")
+        }
+        await s1.expect(200, Self.add, Self.shard("s2", ",'dry_run':true"), by: "root")
+        for (host, status) in [("s2", 200), ("s3", 409)] {
+            await s3.expect(status, Self.add, Self.shard("s2", at: host, ",'dry_run':true"), by: nil)
+        }
+        #expect(fleet["s2"].service.fleet() == nil && fleet["s3"].service.fleet() == nil)
+        expectSame(fleet["s1"].service.fleet()?.shards.count, 1)
+    }
+
+    @Test func `a root that only a shared key protects takes no shard without one`() async throws {
+        let fleet = try TestFleet(unjoined: 3) { name, options in
+            if name != "s2" { options.auth.sharedKeyHash = SHA256Digest.of(Array("shared".utf8)) }
+        }
+        let root = fleet.node("s1").with("x-api-key", "shared")
+        await root.expect(200, "POST /fleet/v1/init", Self.shard("s1"), by: nil)
+        #expect(await root.expect(409, Self.add, Self.shard("s2"), by: nil).text.contains("--api-key-file"))
+        let keyed = Self.shard("s3", ",'key':'shared'")
+        await fleet.node("s2").expect(200, "POST /fleet/v1/init", Self.shard("s2"), by: nil)
+        #expect(await fleet.node("s2").expect(409, Self.add, keyed, by: nil).text.contains("the fleet does not"))
+        await root.expect(200, Self.add, keyed, by: nil)
+    }
+
+    @Test func `a shard that owns nothing is removed while it is down, and its name can be used again`() async throws {
+        await join("s2", "s3")
+        try await fleet.move("old", to: "s3")
+        for name in ["s1", "s3", "s9"] { await s1.expect(409, "DELETE /fleet/v1/shards/\(name)", by: "root") }
+        var mover = TestMover(fleet)
+        try await mover.begin("old", to: "s2")
+        await s1.expect(409, "DELETE /fleet/v1/shards/s2", by: "root")
+        expectSame(try await mover.finish().state, .done)
+        fleet.stop("s3")
+        for _ in 0..<2 { await s2.expect(200, "DELETE /fleet/v1/shards/s3", by: "root") }
+        expectSame(await s2.expect(200, Self.status, by: "root").column("name", of: "shards"), ["s1", "s2"])
+        await s1.expect(409, "POST /fleet/v1/moves", "{'pattern':'old','to':'s3'}", by: "root")
+        await s2.grant("ada", "read:**")
+
+        fleet.start("s3")
+        try await poll(fleet["s3"])
+        let status = await s3.expect(200, "GET /cluster/v1/status", by: "root")
+        #expect(status["shard"]?["problem"]?.stringValue?.contains("was removed") == true)
+        await s1.expect(409, Self.add, Self.shard("s3", ",'key':'mneme_root'"), by: "root")
+        let new = try await restore([], at: "new3")
+        await s1.expect(200, Self.add, Self.shard("s3", at: "new3"), by: "root")
+        expectSame(new.service.fleet()?.shards.map(\.number), [1, 2, 3])
+        expectSame(await KeyedNode(new).expect(200, "GET stats", by: "ada")["total"], 1)
+    }
+
+    @Test func `an empty cluster takes the place of a shard that is lost without a backup`() async throws {
+        await join("s2")
+        try await fleet.move("old", to: "s2")
+        let (route, body) = ("POST /fleet/v1/shards/s2/replace", "{'addresses':['s3'],'empty':true}")
+        await s1.expect(400, "POST /fleet/v1/shards/s1/replace", body, by: "root")
+        await s1.expect(409, route, body, by: "root")
+        fleet.stop("s2")
+        await s1.expect(503, "GET stats", by: "root")
+        expectSame(await s1.expect(200, route, body, by: "root")["warnings"], ["old/** has lost all its data"])
+        await s1.store(in: "old", by: "root")
+        await s1.expect(200, route, body, by: "root")
+        expectSame(await s3.expect(200, "GET stats", by: "root")["total"], 1)
+    }
+
+    @Test(arguments: ["probe", "join", "catch-up", "settings"], [TestNetwork.Fate.refused, .answerLost])
     func `joining can be repeated after any message is lost`(call: String, fate: TestNetwork.Fate) async throws {
         fleet.network.intercept { request, _ in request.target.hasSuffix("/" + call) ? fate : .delivered }
-        await s1.expect(call == "join" ? 503 : 202, Self.add, Self.shard("s2"), by: "root")
+        await s1.expect(["probe", "join"].contains(call) ? 503 : 202, Self.add, Self.shard("s2"), by: "root")
         if fleet["s2"].service.fleet() != nil { #expect(await s2.call("GET memories", by: nil).status != 200) }
         fleet.network.intercept(nil)
         await join("s2")
@@ -144,7 +208,8 @@ import Testing
             201, "POST \(KeyedNode.path("ada"))/rotate", "{'secret_sha256':'\(KeyedNode.hash("new"))'}", by: "root")
         await s2.expect(
             201, "POST /api/v2/signers", "{'agent_id':'ada','public_key':'\(KeyedNode.hash("any"))'}", by: "root")
-        await s2.expect(202, "PUT /cluster/v1/model", "{'name':'e5-small-v2','force':true}", by: "root")
+        let model = await s2.expect(202, "PUT /cluster/v1/model", "{'name':'e5-small-v2','force':true}", by: "root")
+        #expect(model["warning"]?.stringValue?.contains("in shard 's2', node 2 lacks") == true)
         await s2.expect(200, "PUT /api/v2/subtrees", "{'pattern':'us','governance':{'write':'approve'}}", by: "root")
         await s2.expect(200, "PUT /cluster/v1/access", "{'required':false}", by: "root")
         let adopted = try settings(of: fleet["s2"])
@@ -198,6 +263,8 @@ import Testing
         await node.store(503, in: "stays", by: "ada")
         await node.expect(503, "GET memories?namespace=stays", by: "ada")
         await node.expect(200, "GET health", by: nil)
+        try await restored.operations.requireResidency(
+            ofNew: [.init(id: nil, address: "a:1", priority: 100, isLearner: false, replaces: nil)])
 
         _ = await replace("s3", at: "new2", through: s1, 503)
         let warnings = await replace("s2", at: "new2", through: s3)["warnings"]?.arrayValue

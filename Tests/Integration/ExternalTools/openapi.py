@@ -273,6 +273,10 @@ def fleet(call, nodes):
     call("foundFleet", {"name": "s1", "addresses": nodes.urls})
     with Nodes(nodes.mneme, 1) as other:
         call("addShard", {"name": "s2", "addresses": other.urls})
+        with Nodes(nodes.mneme, 1) as spare:
+            call("addShard", {"name": "s3", "addresses": spare.urls})
+        call("removeShard", name="s3")
+        assert call("getStatus")["shard"]["problem"] is None
         assert call("replaceShard", {"addresses": other.urls}, name="s2")["warnings"] == []
         call("holdMoves", {"ttl_seconds": 60})
         call("releaseHold")

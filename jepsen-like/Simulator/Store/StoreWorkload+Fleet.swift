@@ -15,6 +15,7 @@ extension StoreWorkload {
             let state = FleetState(
                 id: 1, secret: [1], shardName: "s1", shards: [shard("s1")], map: FleetMap(root: "s1"))
             return .enter(EnterFleetCommand(state))
+        case 1 where sequence % 3 == 0: return .listShard(ListShardCommand(removing: random.pick(Self.names)))
         case 1:
             return .listShard(
                 ListShardCommand(shard(random.pick(Self.names)), isReplacement: random.next(below: 2) == 0))

@@ -90,13 +90,15 @@ public final class FleetBackup: Sendable {
         let status = try await fleet.rootStatus()
         var files: [JSONValue] = []
         for shard in status.shards {
-            do { files.append(try await save(shard, in: directory)) } catch {
+            do { files.append(try await save(shard, of: status, in: directory)) } catch {
                 throw ToolError("no backup was made, because shard \(shard.name) could not be saved: \(error)")
             }
         }
         let after = try await fleet.rootStatus()
-        guard after.mapVersion == status.mapVersion, after.move == nil, after.shards.count == files.count else {
-            throw ToolError("no backup was made, because a move began or a shard was added meanwhile; try again")
+        guard after.mapVersion == status.mapVersion, after.move == nil,
+            after.shards.map(\.name) == status.shards.map(\.name)
+        else {
+            throw ToolError("no backup was made, because a move began or the shards changed meanwhile; try again")
         }
         return JSONObject([
             ("fleet_id", .string(status.id)), ("format", 1), ("map_version", .integer(Int64(status.mapVersion))),
@@ -107,22 +109,24 @@ public final class FleetBackup: Sendable {
 
     /// Waits until the shard has removed the rows of its last move.
     private func waitUntilIdle(_ shard: FleetStatus.Shard, _ client: MemoryClient) async throws {
-        while true {
-            let status = try await FleetClient(client).requireStatus()
-            guard status.shard == shard.name else {
-                throw ToolError("the address of \(shard.name) leads to \(status.shard); check `mneme fleet status`")
-            }
-            guard let move = status.move else { return }
+        while let move = try await FleetClient(client).requireStatus().move {
             progress.show("waiting for \(shard.name) to complete move \(move.number)")
             try await Task.sleep(for: Self.pollPause)
         }
     }
 
     /// - Returns: The shard's entry in the manifest.
-    private func save(_ shard: FleetStatus.Shard, in directory: String) async throws -> JSONValue {
+    private func save(
+        _ shard: FleetStatus.Shard, of status: FleetStatus, in directory: String
+    ) async throws -> JSONValue {
         // The name becomes a file name, and comes from a server.
         guard !shard.name.contains("/") else { throw ToolError("its name contains a slash") }
         let client = try fleet.client(of: shard)
+        // Any node that responds may send the backup, and a restored copy would send outdated data.
+        for (address, result) in zip(shard.addresses, await ClusterPoller(endpoints: client.endpoints).poll()) {
+            guard let node = result.report, let problem = status.problem(of: node.document, as: shard) else { continue }
+            throw ToolError("\(address): \(problem)")
+        }
         try await waitUntilIdle(shard, client)
         let file = shard.name + ".tar"
         let saved = try await BackupDownload(client, progress: progress).run(

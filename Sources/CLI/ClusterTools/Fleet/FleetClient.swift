@@ -50,17 +50,34 @@ public struct FleetClient: Sendable {
     }
 
     /// Makes an empty cluster join.
-    /// - Parameter key: An administrator's key of that cluster, if it requires one.
+    /// - Parameters:
+    ///   - key: An administrator's key of that cluster, if it requires one.
+    ///   - isDryRun: Whether to only check that it could.
     @discardableResult
-    public func add(_ name: String, at addresses: [String], key: String?) async throws(ClientError) -> JSONValue {
-        try await client.document("POST", "/fleet/v1/shards", body: Self.shard(name, addresses, key: key))
+    public func add(
+        _ name: String, at addresses: [String], key: String?, isDryRun: Bool = false
+    ) async throws(ClientError) -> JSONValue {
+        var body = Self.shard(name, addresses, key: key)
+        body["dry_run"] = .bool(isDryRun)
+        return try await client.document("POST", "/fleet/v1/shards", body: body)
     }
 
-    /// Takes in a cluster that was restored from a backup of this shard.
-    public func replace(_ name: String, at addresses: [String]) async throws(ClientError) -> JSONValue {
-        let target = "/fleet/v1/shards/\(QueryString.percentEncoded(name))/replace"
-        return try await client.document("POST", target, body: Self.shard(nil, addresses, key: nil))
+    /// Gives a shard's place to a cluster that was restored from its backup, or to an empty one.
+    /// - Parameter key: An administrator's key of the empty cluster, if it requires one.
+    public func replace(
+        _ name: String, at addresses: [String], isEmpty: Bool, key: String?
+    ) async throws(ClientError) -> JSONValue {
+        var body = Self.shard(nil, addresses, key: key)
+        body["empty"] = .bool(isEmpty)
+        return try await client.document("POST", Self.path(of: name) + "/replace", body: body)
     }
+
+    /// Removes a shard that owns nothing.
+    public func remove(_ name: String) async throws(ClientError) -> JSONValue {
+        try await client.document("DELETE", Self.path(of: name))
+    }
+
+    private static func path(of shard: String) -> String { "/fleet/v1/shards/" + QueryString.percentEncoded(shard) }
 
     private static func shard(_ name: String?, _ addresses: [String], key: String?) -> JSONObject {
         var body = JSONObject([("addresses", .array(addresses.map(JSONValue.string)))])

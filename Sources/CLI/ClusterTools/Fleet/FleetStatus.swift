@@ -40,6 +40,17 @@ public struct FleetStatus: Sendable {
     }
 }
 
+extension FleetStatus {
+    /// Returns why a node does not serve as a shard of this fleet, or nil if it does.
+    /// - Parameter node: Its answer to `GET /cluster/v1/status`.
+    func problem(of node: JSONValue, as shard: Shard) -> String? {
+        guard let own = node["shard"], own["fleet_id"]?.stringValue == id, own["name"]?.stringValue == shard.name else {
+            return "the node at this address is not part of shard \(shard.name)"
+        }
+        return own["problem"]?.stringValue
+    }
+}
+
 /// The state of one move, from `/fleet/v1/moves`.
 public struct FleetMove: Sendable {
     /// Whether the move has ended, and how.

@@ -3,39 +3,73 @@ import JSON
 
 /// The output of `mneme fleet status`: what one shard knows about the fleet, and whether each shard responds.
 public struct FleetStatusView: Sendable {
-    private struct Health {
+    private struct Health: Sendable {
+        /// The nodes that respond and serve the shard.
         var respondingNodes = 0
         var leaderID: UInt64?
+        var settingsVersion: Int?
+        var problems: [String] = []
+
+        init(of shard: FleetStatus.Shard, in status: FleetStatus, _ poller: ClusterPoller) async {
+            var serving: [NodeReport] = []
+            for (address, result) in zip(shard.addresses, await poller.poll()) {
+                if case .denied(let reason) = result { problems.append("\(address): \(reason)") }
+                guard let report = result.report else { continue }
+                if let problem = status.problem(of: report.document, as: shard) {
+                    problems.append("\(address): \(problem)")
+                } else {
+                    serving.append(report)
+                }
+            }
+            respondingNodes = serving.count
+            leaderID = serving.max { $0.term < $1.term }?.leaderID
+            settingsVersion = serving.compactMap { $0.document["shard"]?["settings_version"]?.integerValue }.max()
+            guard leaderID == nil, problems.isEmpty else { return }
+            let problem = serving.isEmpty ? "no node of \(shard.name) responds" : "\(shard.name) has no leader"
+            let endpoints = shard.addresses.joined(separator: ",")
+            problems.append("\(problem); check it with: mneme cluster status --endpoints \(endpoints)")
+        }
     }
+
+    /// How long a shard may take to commit a change of the settings that was made just before this command.
+    private static let spreadTime = Duration.milliseconds(1_500)
 
     private let status: FleetStatus
     /// In the order of `status.shards`.
-    private let health: [Health]
+    private var health: [Health]
 
     /// Polls the nodes of all shards at once.
-    public init(_ status: FleetStatus, through fleet: FleetClient) async throws(EndpointError) {
+    public init(_ status: FleetStatus, through fleet: FleetClient) async throws {
         self.status = status
-        let pollers = try status.shards.map { (shard) throws(EndpointError) in
-            ClusterPoller(endpoints: try fleet.client(of: shard).endpoints)
-        }
-        health = await withTaskGroup(of: (Int, Health).self) { group in
-            for (index, poller) in pollers.enumerated() {
-                group.addTask {
-                    let reports = await poller.poll().compactMap(\.report)
-                    let newest = reports.max { $0.term < $1.term }
-                    return (index, Health(respondingNodes: reports.count, leaderID: newest?.leaderID))
-                }
-            }
-            return await group.reduce(into: pollers.map { _ in Health() }) { $0[$1.0] = $1.1 }
+        let pollers = try status.shards.map { ClusterPoller(endpoints: try fleet.client(of: $0).endpoints) }
+        health = await Self.poll(status, pollers)
+        let newest = health.compactMap(\.settingsVersion).max() ?? 0
+        guard health.contains(where: { $0.settingsVersion ?? newest < newest }) else { return }
+        try await Task.sleep(for: Self.spreadTime)
+        health = await Self.poll(status, pollers)
+        for (index, shard) in status.shards.enumerated() where health[index].settingsVersion ?? newest < newest {
+            health[index].problems.append(
+                "\(shard.name) lacks the newest keys or placements; check that its nodes can reach the root")
         }
     }
 
-    /// Whether every shard has a leader, and all its nodes respond.
+    private static func poll(_ status: FleetStatus, _ pollers: [ClusterPoller]) async -> [Health] {
+        let tasks = zip(status.shards, pollers).map { shard, poller in
+            Task { await Health(of: shard, in: status, poller) }
+        }
+        var health: [Health] = []
+        for task in tasks { health.append(await task.value) }
+        return health
+    }
+
+    /// Whether every shard has a leader and the newest settings, and all its nodes serve it.
     public var isHealthy: Bool {
-        zip(status.shards, health).allSatisfy { $1.leaderID != nil && $1.respondingNodes == $0.addresses.count }
+        zip(status.shards, health).allSatisfy { $1.problems.isEmpty && $1.respondingNodes == $0.addresses.count }
     }
 
-    /// The node's answer, with `responding_nodes` and `leader_id` added to each shard.
+    private var warnings: [String] { status.document.texts("warnings") + health.flatMap(\.problems) }
+
+    /// The node's answer, with `responding_nodes` and `leader_id` added to each shard, and this command's warnings.
     public var json: JSONValue {
         var document = status.document.objectValue ?? JSONObject()
         document["shards"] = .array(
@@ -45,23 +79,17 @@ public struct FleetStatusView: Sendable {
                 fields["leader_id"] = health.leaderID.map { .integer(Int64(clamping: $0)) } ?? .null
                 return .object(fields)
             })
+        document["warnings"] = .array(warnings.map(JSONValue.string))
         return .object(document)
     }
 
     public var text: String {
         let heading = "fleet \(status.id), map version \(status.mapVersion), as \(status.shard) knows it"
-        var notes = status.document.texts("warnings").map { "warning: \($0)" }
-        for (shard, health) in zip(status.shards, health) where health.leaderID == nil {
-            let problem =
-                health.respondingNodes == 0 ? "no node of \(shard.name) responds" : "\(shard.name) has no leader"
-            notes.append("warning: \(problem); check it with: mneme cluster status --endpoints \(addresses(shard))")
-        }
+        var notes = warnings.map { "warning: \($0)" }
         if let move = status.move { notes.insert("move \(move.number): \(move.summary), \(move.phase)", at: 0) }
         return [heading.escapedLine, shards, placements, notes.map(\.escapedLine).joined(separator: "\n")]
             .filter { !$0.isEmpty }.joined(separator: "\n\n")
     }
-
-    private func addresses(_ shard: FleetStatus.Shard) -> String { shard.addresses.joined(separator: ",") }
 
     private var shards: String {
         var table = TextTable([
@@ -73,7 +101,8 @@ public struct FleetStatusView: Sendable {
             table.add([
                 shard.name + (shard.name == status.root ? " (root)" : ""),
                 "\(health.respondingNodes)/\(shard.addresses.count)", health.leaderID.map { "\($0)" } ?? "-",
-                "\(shard.epoch)", regions.isEmpty ? "-" : regions.joined(separator: ","), addresses(shard),
+                "\(shard.epoch)", regions.isEmpty ? "-" : regions.joined(separator: ","),
+                shard.addresses.joined(separator: ","),
             ])
         }
         return table.text

@@ -29,13 +29,18 @@ public struct LocalFleet: Sendable {
     ) throws(ToolError) {
         directory = options.directory
         try Self.check(directory, holdsAtMost: shards)
-        clusters = try (0..<shards).map { (index) throws(ToolError) in
+        let layouts = try (0..<shards).map { (index) throws(ToolError) -> ClusterLayout in
             var shard = options
             shard.directory += "/" + Self.shardName(index)
             shard.basePort += index * options.nodes
-            var layout = try shard.layout()
-            layout.serveArguments =
-                (regions.isEmpty ? [] : ["--region", regions[index % regions.count]]) + serveArguments
+            return try shard.layout()
+        }
+        // With seeds, the shards find each other again after a change of the base port.
+        let seeds = ["--seeds", layouts[0].members.map(\.endpoint.url).joined(separator: ",")]
+        clusters = layouts.enumerated().map { index, layout in
+            var layout = layout
+            let region = regions.isEmpty ? [] : ["--region", regions[index % regions.count]]
+            layout.serveArguments = seeds + region + serveArguments
             return LocalCluster(layout: layout, executable: executable)
         }
     }

@@ -39,7 +39,8 @@ enum NodeRoutes {
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
             "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
         ]
-        return .json(200, body.encoded())
+        guard let shard = call.operations.shardStatus else { return .json(200, body.encoded()) }
+        return .json(200, body.adding("shard", FleetRoutes.document(shard)).encoded())
     }
 
     private static func document(_ health: ClusterHealth, _ unreadiness: Unreadiness?) -> JSONValue {

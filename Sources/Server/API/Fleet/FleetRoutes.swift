@@ -3,13 +3,14 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The routes that found a fleet, add and replace its shards, and describe it. Each may be repeated.
+/// The routes that found a fleet, add, replace and remove its shards, and describe it. Each may be repeated.
 enum FleetRoutes {
     static let all = [
         Route("GET", "/fleet/v1/status", .admin, status),
         Route("POST", "/fleet/v1/init", .admin, found),
         Route("POST", "/fleet/v1/shards", .admin, add),
         Route("POST", "/fleet/v1/shards/{name}/replace", .admin, replace),
+        Route("DELETE", "/fleet/v1/shards/{name}", .admin, remove),
     ]
 
     private static func status(_ call: RouteCall) async throws -> APIResponse {
@@ -25,27 +26,49 @@ enum FleetRoutes {
     }
 
     private static func add(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["name", "addresses", "key"], needsBody: true)
+        let fields = try call.strictFields(body: ["name", "addresses", "key", "dry_run"], needsBody: true)
         let name = try fields.requiredText("name")
         return try await call.operations.addShard(
             name, at: fields.requiredTexts("addresses"), key: fields.optionalText("key").map(WrittenText.trimmed),
-            call.caller
+            isDryRun: fields.optionalBool("dry_run") == true, call.caller
         ).response(200, ["name": .string(name)])
     }
 
     private static func replace(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["addresses"], needsBody: true)
-        let warnings = try await call.operations.replaceShard(
-            call.parameter, at: fields.requiredTexts("addresses"), call.caller)
-        return warnings.response(200, ["name": .string(call.parameter), "warnings": .strings(warnings.value)])
+        let fields = try call.strictFields(body: ["addresses", "empty", "key"], needsBody: true)
+        let (name, addresses) = (call.parameter, try fields.requiredTexts("addresses"))
+        let key = try fields.optionalText("key").map(WrittenText.trimmed)
+        let warnings: Stamped<[String]>
+        if try fields.optionalBool("empty") == true {
+            warnings = try await call.operations.replaceLostShard(name, at: addresses, key: key, call.caller)
+        } else {
+            guard key == nil else { throw APIFailure.badRequest("a restored cluster needs no key; leave it out") }
+            warnings = try await call.operations.replaceShard(name, at: addresses, call.caller)
+        }
+        return warnings.response(200, ["name": .string(name), "warnings": .strings(warnings.value)])
+    }
+
+    private static func remove(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        return try await call.operations.removeShard(call.parameter, call.caller)
+            .response(200, ["name": .string(call.parameter)])
+    }
+
+    /// The member `shard` of a node's status.
+    static func document(_ status: ShardStatus) -> JSONValue {
+        [
+            "fleet_id": .string(String(status.fleetID, radix: 16)), "is_root": .bool(status.isRoot),
+            "name": .string(status.name), "problem": .nullable(status.problem),
+            "settings_version": .number(status.settingsVersion),
+        ]
     }
 
     private static func document(_ overview: FleetOverview) -> JSONValue {
         let fleet = overview.state
-        let shards = (fleet?.shards ?? []).map { shard -> JSONValue in
+        let shards = overview.shards.map { (shard, regions) -> JSONValue in
             [
                 "addresses": .strings(shard.addresses), "epoch": .number(fleet?.map.epoch(of: shard.name) ?? 0),
-                "name": .string(shard.name), "regions": .strings(overview.regions[shard.name] ?? []),
+                "name": .string(shard.name), "regions": .strings(regions),
             ]
         }
         let placements = (fleet?.map.placements ?? []).map { document($0.subtree).adding("shard", .string($0.shard)) }

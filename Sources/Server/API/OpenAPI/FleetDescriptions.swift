@@ -3,6 +3,13 @@ enum FleetDescriptions {
     private static let addresses = Shape.texts.described("The base URLs of the cluster's nodes.")
     private static let subtree: Shape = ["pattern": .text, "buckets": .text.orNull]
 
+    private static let key = Shape.text.described("An administrator's key of the empty cluster, if it requires one.")
+
+    static let shardStatus: Shape = [
+        "fleet_id": .text, "name": .text, "is_root": .flag, "settings_version": .count,
+        "problem": .text.orNull.described("Why the node refuses the requests for its shard."),
+    ]
+
     private static let status: Shape = [
         "id": .text.orNull.described("Null outside a fleet."), "root": .text.orNull,
         "shard": .text.orNull.described("The shard that answered."), "map_version": .count, "settings_version": .count,
@@ -21,13 +28,20 @@ enum FleetDescriptions {
         RouteDescription(
             "POST /fleet/v1/shards", "addShard", "Make an empty cluster a shard",
             body: [
-                "name": .text, "addresses": addresses,
-                "key?": .text.described("An administrator's key of that cluster, if it requires one."),
+                "name": .text, "addresses": addresses, "key?": key,
+                "dry_run?": .flag.described("Only checks the cluster. This needs no fleet."),
             ], responses: [200: ["name": .text]]
         ).changingSettings(),
         RouteDescription(
             "POST /fleet/v1/shards/{name}/replace", "replaceShard", "Replace a shard with its restored backup",
-            body: ["addresses": addresses], responses: [200: ["name": .text, "warnings": .texts]]
+            body: [
+                "addresses": addresses, "key?": key,
+                "empty?": .flag.described("The cluster is a new one, and the shard's data is given up."),
+            ], responses: [200: ["name": .text, "warnings": .texts]]
+        ).changingSettings(),
+        RouteDescription(
+            "DELETE /fleet/v1/shards/{name}", "removeShard", "Remove a shard that owns nothing",
+            responses: [200: ["name": .text]]
         ).changingSettings(),
     ]
 }

@@ -83,6 +83,7 @@ enum NodeDescriptions {
         "version?": .text, "cluster_identity?": .text.orNull, "model?": model, "health?": clusterHealth,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
         "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,
+        "shard?": FleetDescriptions.shardStatus,
     ]).named("NodeStatus")
 
     private static let digests: Shape = [

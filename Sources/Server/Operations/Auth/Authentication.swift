@@ -9,6 +9,8 @@ public struct AuthOptions: Sendable {
     public var sharedKeyHash: [UInt8]?
     /// Whether this node requires a key regardless of the cluster's key mode.
     public var requiresKeys = false
+    /// How long a shard accepts keys without hearing from the root of its fleet. Nil means for ever.
+    public var keyStalenessSecondsMax: Int64?
     /// The IP addresses and certificate fingerprints of federation peers that may sync without a key.
     public var peerAddresses = Set<String>()
     public var peerFingerprints = Set<[UInt8]>()
@@ -149,6 +151,8 @@ extension MemoryOperations {
         guard !found.isEmpty else { return nil }
         let now = now().nanoseconds
         guard let permit = found.first(where: { $0.key.isActive(at: now) }) else { throw authenticationFailure() }
+        // Monitoring goes on, because it shows the cause.
+        if access != .monitor { try requireFreshKeys() }
         caller.identity = .key(permit)
         caller.permissions = unverified.permissions.intersection(permit.permissions)
         // In a sync request the name is not a claim of authorship. It only selects the record of how far the sender has
@@ -172,6 +176,7 @@ extension MemoryOperations {
     /// Checks the caller against this node's latest keys, and throws if it would no longer be authenticated.
     func reauthenticate(_ caller: Caller) throws(OperationError) {
         guard isAuthenticated(caller) else { throw authenticationFailure() }
+        if caller.permit != nil { try requireFreshKeys() }
     }
 
     func isAuthenticated(_ caller: Caller) -> Bool {

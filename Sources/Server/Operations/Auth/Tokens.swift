@@ -13,7 +13,9 @@ extension Token {
     init(claims: JSONObject, nowNanoseconds: Int64) throws(OperationError) {
         guard let agent = claims["sub"]?.stringValue else { throw .invalid("it needs the agent's id in sub") }
         guard let expiry = try Self.time("exp", in: claims) else { throw .invalid("it needs an expiry in exp") }
-        guard let grants = claims["grants"]?.arrayValue else { throw .invalid("it needs a list in grants") }
+        guard let grants = claims["grants"]?.arrayValue, (1...Grant.countMax).contains(grants.count) else {
+            throw .invalid("it needs a list of 1 to \(Grant.countMax) grants in grants")
+        }
         if let start = try Self.time("nbf", in: claims),
             start > Timestamp.adding(seconds: Self.skewSeconds, to: nowNanoseconds)
         {
@@ -99,16 +101,20 @@ extension MemoryOperations {
     }
 
     private func verify(_ text: String, in ring: KeyRing) throws(OperationError) -> Credential? {
-        guard let sent = JSONWebToken(text), let name = (sent.header["kid"] ?? sent.claims["iss"])?.stringValue,
-            let id = [UInt8](hexadecimal: name, count: 8), let issuer = ring.permits[KeyID(hash: id)],
-            issuer.key.kind == .issuer
+        func findIssuer(_ name: JSONValue?) -> Permit? {
+            guard let id = name?.stringValue.flatMap({ [UInt8](hexadecimal: $0, count: 8) }) else { return nil }
+            return ring.permits[KeyID(hash: id)].flatMap { $0.key.kind == .issuer ? $0 : nil }
+        }
+        // Libraries that work with JSON Web Keys may put an id of their own into `kid`.
+        guard let sent = JSONWebToken(text),
+            let issuer = findIssuer(sent.header["kid"]) ?? findIssuer(sent.claims["iss"])
         else { return nil }
         let problem: String?
         do { problem = try sent.signatureProblem(by: issuer.key.hash) } catch {
             throw OperationError(.failed(error.description))
         }
         try check(problem)
-        if let claimed = sent.claims["iss"], claimed != .string(name) {
+        if let claimed = sent.claims["iss"], findIssuer(claimed)?.id != issuer.id {
             throw .invalid("its iss must be the id of its issuer's key, \(issuer.id), or be left out")
         }
         var credential = Credential(.key(issuer.id))
@@ -140,6 +146,6 @@ extension Credentials {
     var unknownTokenText: String {
         guard secrets.contains(where: { $0.hasPrefix("eyJ") }) else { return "" }
         return "token refused: it must be a JWT of at most \(JSONWebToken.bytesMax) bytes "
-            + "whose kid is the id of an issuer in 'mneme keys list'"
+            + "whose kid or iss is the id of an issuer in 'mneme keys list'"
     }
 }

@@ -11,7 +11,26 @@ public struct ModelChange: Sendable {
     public var warning: String?
 }
 
+/// Asks a shard which of its members lack a model's files.
+struct ModelFilesCall: ShardCall {
+    struct Reply: Codable {
+        var warning: String?
+    }
+
+    static let name = "model-files"
+    var tag: String
+    var timeoutMilliseconds: Int?
+
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Reply {
+        try caller.authorize(.admin)
+        return Reply(warning: await operations.service.status().missingFilesWarning(forModel: tag))
+    }
+}
+
 extension MemoryOperations {
+    private static let modelFilesMilliseconds = 2_000
+    /// How many shards one warning describes.
+    private static let describedShardsMax = 5
     /// How long to wait for members to report their model files. A request can arrive just after a download, before the
     /// node has reported it.
     private static let modelReportWaitMilliseconds = 1_000
@@ -32,21 +51,39 @@ extension MemoryOperations {
             throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
         }
         try await barrier(.linearizable, caller)
-        var status = await service.status()
-        let tag = try Self.tag(named: name, status)
+        let tag = try Self.tag(named: name, await service.status())
         let deadline =
             ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.modelReportWaitMilliseconds))
-        while !isForced, let problem = status.missingFilesWarning(forModel: tag) {
+        var warning = await missingFilesWarning(forModel: tag)
+        while !isForced, let problem = warning {
             guard ContinuousClock.now < deadline else {
                 throw OperationError(.conflict("\(problem). Nothing was changed; use --force to proceed anyway"))
             }
             do { try await Task.sleep(for: .milliseconds(100)) } catch { throw OperationError(.conflict(problem)) }
-            status = await service.status()
+            warning = await missingFilesWarning(forModel: tag)
         }
         let found = try await submitCounting(
             .model(.use(UseModelCommand(model: tag))), caller, needs: .admin, at: now())
-        return found.with(
-            ModelChange(tag: tag, isInProgress: found.value > 0, warning: status.missingFilesWarning(forModel: tag)))
+        return found.with(ModelChange(tag: tag, isInProgress: found.value > 0, warning: warning))
+    }
+
+    /// Describes the members that lack the model's files, in a fleet those of all shards.
+    private func missingFilesWarning(forModel tag: String) async -> String? {
+        let status = await service.status()
+        let own = status.missingFilesWarning(forModel: tag)
+        // Other shards can try an endpoint only once it has been chosen.
+        guard let fleet = service.fleet(), status.models.external(tag) == nil else { return own }
+        var replies = await askOthers(of: fleet, within: Self.modelFilesMilliseconds) {
+            ModelFilesCall(tag: tag, timeoutMilliseconds: $0)
+        }
+        replies[fleet.shardName] = ModelFilesCall.Reply(warning: own)
+        let warnings = fleet.shards.compactMap { (shard) -> String? in
+            guard let reply = replies[shard.name] else { return "shard '\(shard.name)' did not answer" }
+            return reply.warning.map { "in shard '\(shard.name)', \($0)" }
+        }
+        let rest = warnings.count - Self.describedShardsMax
+        let shown = Array(warnings.prefix(Self.describedShardsMax)) + (rest > 0 ? ["and \(rest) more shards"] : [])
+        return shown.joined(separator: "; ").nonEmpty
     }
 
     /// Withdraws the cluster's choice of a model, so that each node's own settings decide again.

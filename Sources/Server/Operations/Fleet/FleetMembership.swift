@@ -1,6 +1,47 @@
-// Founding a fleet, adding a shard, and replacing one with its restored backup. Each can be repeated after a crash.
+// Founding a fleet, and adding and removing its shards. Each can be repeated after a crash.
 
 import MnemeHTTPClient
+
+/// What a node says about its cluster before the root lists that as a shard.
+struct ClusterProfile: Codable, Sendable {
+    var identity: UInt64
+    var settingsVersion: UInt64
+    /// Nil outside a fleet.
+    var map: FleetMap?
+    /// The region of each member.
+    var regions: [String?]
+    var requiresKeys: Bool?
+    /// Whether the node runs with `--api-key-file`.
+    var hasSharedKey: Bool?
+
+    init(of operations: MemoryOperations) async {
+        let (service, fleet) = (operations.service, operations.service.fleet())
+        identity = service.clusterIdentity()
+        settingsVersion = fleet?.settingsVersion ?? 0
+        map = fleet?.map
+        requiresKeys = operations.requiresAuthentication(service.keyRing())
+        hasSharedKey = operations.options.auth.sharedKeyHash != nil
+        regions = await operations.memberRegions()
+    }
+}
+
+/// Fails unless the cluster could join the fleet. It changes nothing.
+struct ProbeCall: ShardCall {
+    static let name = "probe"
+    static let isOpenToAdministrators = true
+
+    /// Nil if the fleet has not been founded yet.
+    var fleet: UInt64?
+
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> ClusterProfile {
+        _ = try await operations.prepareToEnter(caller)
+        let obstacle = try await operations.readEvenIfUnlisted("probe") { (reader) throws(StoreError) in
+            try reader.obstacle(toJoining: fleet)
+        }
+        if let obstacle { throw OperationError(.conflict(obstacle)) }
+        return await ClusterProfile(of: operations)
+    }
+}
 
 /// Makes an empty cluster a shard. It serves nothing until the root has listed it.
 struct JoinCall: ShardCall {
@@ -8,17 +49,10 @@ struct JoinCall: ShardCall {
     static let isOpenToAdministrators = true
 
     var state: WireBytes
-    var fleetRequiresKeys: Bool
 
     /// - Returns: The cluster's identity.
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> UInt64 {
         let identity = try await operations.prepareToEnter(caller)
-        if operations.service.keyRing().mode == .required, !fleetRequiresKeys {
-            throw OperationError(
-                .conflict(
-                    "the cluster requires keys, and would stop that in a fleet that does not; "
-                        + "create the fleet's first key with `mneme keys create`, and add the cluster again"))
-        }
         let state: FleetState
         do { state = try FleetState(bytes: self.state.bytes) } catch {
             throw .unavailable("this cluster cannot read the state of the fleet (\(error)); upgrade it")
@@ -31,69 +65,16 @@ struct JoinCall: ShardCall {
 
 /// Asks which cluster answers for a shard, and what it knows. A cluster that is not listed answers too.
 struct DescribeCall: ShardCall {
-    struct Reply: Codable {
-        var identity: UInt64
-        var settingsVersion: UInt64
-        var map: FleetMap
-        var regions: [String?]
-    }
-
     static let name = "describe"
     var timeoutMilliseconds: Int?
 
-    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Reply {
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> ClusterProfile {
         try await operations.barrier(.linearizable, caller)
-        let fleet = try operations.requireFleet()
-        return Reply(
-            identity: operations.service.clusterIdentity(), settingsVersion: fleet.settingsVersion, map: fleet.map,
-            regions: await operations.memberRegions())
+        return await ClusterProfile(of: operations)
     }
-}
-
-/// Has the cluster that answers for the root take the root's place.
-struct ReplaceRootCall: ShardCall {
-    static let name = "replace-root"
-
-    var addresses: [String]
-    var timeoutMilliseconds: Int? { 30_000 }
-
-    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Stamped<[String]> {
-        try await operations.becomeRoot(at: addresses, caller)
-    }
-}
-
-/// What `GET /fleet/v1/status` reports, as this shard knows it.
-public struct FleetOverview: Sendable {
-    /// Nil outside a fleet.
-    public var state: FleetState?
-    /// The move that the root runs, or on another shard, the move that it takes part in.
-    public var move: LocalMove?
-    public var warnings: [String] = []
-    /// The regions of each shard whose nodes have reported them.
-    public var regions: [String: [String]] = [:]
 }
 
 extension MemoryOperations {
-    private static let describeMilliseconds = 2_000
-
-    /// Describes the fleet without asking another shard.
-    public func fleetOverview(_ caller: Caller) async throws(OperationError) -> FleetOverview {
-        try await authorizeAdmin(caller)
-        guard let fleet = service.fleet() else { return FleetOverview() }
-        var overview = FleetOverview(state: fleet, move: fleet.move)
-        guard isListed(in: fleet) else {
-            overview.warnings = [Self.unlistedText(fleet)]
-            return overview
-        }
-        describeSites(in: &overview)
-        if fleet.isRoot, overview.move == nil {
-            overview.move = try await read("move", caller) { (reader) throws(StoreError) in
-                try reader.runningMove()?.plan
-            }.value
-        }
-        return overview
-    }
-
     /// Makes this cluster, with all its data, the root of a new fleet.
     public func foundFleet(
         as name: String, at given: [String], _ caller: Caller
@@ -109,113 +90,47 @@ extension MemoryOperations {
     }
 
     /// Makes an empty cluster a shard. It then has the fleet's keys instead of its own.
-    /// - Parameter key: An administrator's key of that cluster, if it requires one.
+    /// - Parameters:
+    ///   - key: An administrator's key of that cluster, if it requires one.
+    ///   - isDryRun: Whether to only check the cluster, which also works before the fleet is founded.
     public func addShard(
-        _ name: String, at given: [String], key: String?, _ caller: Caller
+        _ name: String, at given: [String], key: String?, isDryRun: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         let addresses = try Self.validated(name, given)
-        guard key?.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) != false else {
-            throw .invalid("key must consist of visible ASCII characters")
-        }
-        let fleet = try await authorizeAtRoot(caller)
-        let identity: UInt64
-        if let known = fleet.shard(named: name) {
+        try await authorizeAtRoot(caller)
+        let known = try (isDryRun ? service.fleet() : requireFleet())?.shard(named: name)
+        var identity: UInt64
+        if let known {
             // An earlier attempt may have come this far, and the cluster may have the fleet's keys already.
             guard known.addresses == addresses else { throw OperationError(.conflict(Shard.takenText(name))) }
-            identity = try await ask(name, DescribeCall(), as: .fleet, at: addresses).identity
+            identity = try await describe(name, at: addresses).identity
         } else {
-            let state = FleetState(
-                id: fleet.id, secret: fleet.secret, shardName: name, shards: fleet.ownShard.map { [$0] } ?? [],
-                map: fleet.map)
-            let call = JoinCall(
-                state: WireBytes(state.bytes), fleetRequiresKeys: requiresAuthentication(service.keyRing()))
-            do { identity = try await ask(clusterAt: addresses, call, key: key) } catch { throw Self.explained(error) }
+            identity = try await probe(addresses, key: key).identity
         }
+        guard !isDryRun else { return Stamped(value: 0) }
+        if known == nil { identity = try await join(addresses, as: name, key: key) }
         return try await list(name, identity, addresses, isReplacement: false, caller)
     }
 
-    /// Gives a shard's place to a cluster that was restored from its backup, or gives the shard new addresses.
-    /// - Returns: Warnings, which name what the cluster lacks.
-    public func replaceShard(
-        _ name: String, at given: [String], _ caller: Caller
-    ) async throws(OperationError) -> Stamped<[String]> {
-        let addresses = try Self.validated(name, given)
-        try await authorizeAdmin(caller)
-        if try name == requireFleet().map.root {
-            var replaced = try await ask(name, ReplaceRootCall(addresses: addresses), as: caller, at: addresses)
-            replaced.stamp?.appliedIndex = try await barrier(.linearizable, caller).appliedIndex
-            return replaced
-        }
-        guard let former = try await authorizeAtRoot(caller).shard(named: name) else {
-            throw OperationError(.notFound("the fleet has no shard '\(name)'; `mneme fleet status` lists the shards"))
-        }
-        let restored = try await ask(name, DescribeCall(), as: .fleet, at: addresses)
-        if restored.identity != former.identity { try await settleMove(beforeReplacing: name) }
-        let map = try requireFleet().map
-        guard restored.map.version <= map.version else {
-            throw OperationError(
-                .conflict(
-                    "this cluster knows move \(restored.map.version), which the root lacks; "
-                        + "restore the root from a backup that is as new, or from the same `mneme fleet backup`"))
-        }
-        try await requireResidency(of: restored.regions, on: name, under: map)
-        return try await list(name, restored.identity, addresses, isReplacement: true, caller)
-            .with(Self.losses(of: name, since: restored.map, now: map))
+    /// Removes a shard that owns nothing. Its cluster need not respond.
+    public func removeShard(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        try Self.validate(shardName: name)
+        try await authorizeAtRoot(caller)
+        _ = try requireFleet()
+        let command = ListShardCommand(removing: name)
+        return try await submitCounting(.fleet(.listShard(command)), caller, needs: .admin, at: now())
     }
 
-    /// Lists this cluster as the root. A restored one first takes the newest map and settings that another shard has,
-    /// so that no move is undone and no revoked key returns.
-    fileprivate func becomeRoot(
-        at addresses: [String], _ caller: Caller
-    ) async throws(OperationError) -> Stamped<[String]> {
-        try await authorizeAdmin(caller)
-        let old = try requireFleet()
-        var warnings: [String] = []
-        if !isListed(in: old) {
-            let silent = try await recoverSettings()
-            warnings = try Self.losses(of: old.shardName, since: old.map, now: requireFleet().map)
-            if !silent.isEmpty {
-                warnings.append(
-                    "no answer came from \(silent.joined(separator: ", ")); changes of keys that only they know are "
-                        + "undone, and if only they know a move, restore the root again while they are running")
-            }
-        }
-        let listed = try await list(old.shardName, service.clusterIdentity(), addresses, isReplacement: true, .fleet)
-        do { try await requireResidency(on: old.shardName, under: requireFleet().map) } catch {
-            guard case .conflict(let text) = error.reason else { throw error }
-            warnings.append(text)
-        }
-        return listed.with(warnings)
+    /// Sends a cluster the fleet's secret and map, and returns its identity.
+    func join(_ addresses: [String], as name: String, key: String?) async throws(OperationError) -> UInt64 {
+        let fleet = try requireFleet()
+        let state = FleetState(
+            id: fleet.id, secret: fleet.secret, shardName: name, shards: fleet.ownShard.map { [$0] } ?? [],
+            map: fleet.map)
+        return try await ask(clusterAt: addresses, JoinCall(state: WireBytes(state.bytes)), key: key)
     }
 
-    /// - Returns: The shards that did not answer.
-    private func recoverSettings() async throws(OperationError) -> [String] {
-        while true {
-            let fleet = try requireFleet()
-            let known = await askOthers(of: fleet, within: Self.describeMilliseconds) {
-                DescribeCall(timeoutMilliseconds: $0)
-            }
-            if let map = known.values.map(\.map).max(by: { $0.version < $1.version }), map.version > fleet.map.version {
-                try await adopt(AdoptSettingsCommand(map: map, isRestored: true))
-            }
-            let newest = known.max { $0.value.settingsVersion < $1.value.settingsVersion }
-            if let source = newest.flatMap({ fleet.shard(named: $0.key) }) {
-                while try await pullSettings(from: source) {}
-            }
-            // The settings may name shards and addresses that the backup lacks.
-            guard try requireFleet().shards == fleet.shards else { continue }
-            return fleet.shards.map(\.name).filter { $0 != fleet.shardName && known[$0] == nil }
-        }
-    }
-
-    private static func losses(of shard: String, since old: FleetMap, now new: FleetMap) -> [String] {
-        new.placements.filter { $0.shard == shard && old.sources(of: $0.subtree) != [shard] }.map {
-            "\($0.subtree) moved to shard '\(shard)' after this backup, so its data is missing; "
-                + "import it from an export, or from a backup of the shard that it came from"
-        }
-    }
-
-    private func list(
+    func list(
         _ name: String, _ identity: UInt64, _ addresses: [String], isReplacement: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         let shard = Shard(name: name, number: 0, identity: identity, addresses: addresses)
@@ -223,17 +138,95 @@ extension MemoryOperations {
             .fleet(.listShard(ListShardCommand(shard, isReplacement: isReplacement))), caller, needs: .admin, at: now())
     }
 
-    // MARK: Checks
+    // MARK: Checks of another cluster
+
+    /// Checks that the addresses are those of one cluster that can join this fleet.
+    func probe(_ addresses: [String], key: String?) async throws(OperationError) -> ClusterProfile {
+        guard key?.utf8.allSatisfy(ASCII.isVisible) != false else {
+            throw .invalid("key must consist of visible ASCII characters")
+        }
+        let call = ProbeCall(fleet: service.fleet()?.id)
+        let cluster = try await profile(at: addresses) { (address) throws(OperationError) in
+            do throws(OperationError) { return try await ask(clusterAt: [address], call, key: key) } catch {
+                throw Self.explained(error)
+            }
+        }
+        guard cluster.identity != service.clusterIdentity() else {
+            throw OperationError(.conflict("these are this cluster's own addresses; give those of a new, empty one"))
+        }
+        if cluster.requiresKeys == true, !requiresAuthentication(service.keyRing()) {
+            throw OperationError(
+                .conflict(
+                    "the new cluster requires keys, but the fleet does not; "
+                        + "create the fleet's first key with `mneme keys create`, and add the cluster again"))
+        }
+        try requireSharedKey(on: cluster)
+        return cluster
+    }
+
+    /// Checks that the addresses are those of one cluster that has this shard's data.
+    func describe(_ shard: String, at addresses: [String]) async throws(OperationError) -> ClusterProfile {
+        try await profile(at: addresses) { (address) throws(OperationError) in
+            try await ask(shard, DescribeCall(), as: .fleet, at: [address])
+        }
+    }
+
+    /// Asks every address, so that a mistyped one does not enter the settings.
+    private func profile(
+        at addresses: [String], asking ask: (String) async throws(OperationError) -> ClusterProfile
+    ) async throws(OperationError) -> ClusterProfile {
+        var cluster = try await ask(addresses[0])
+        for address in addresses.dropFirst() {
+            let other = try await ask(address)
+            guard other.identity == cluster.identity else {
+                throw OperationError(
+                    .conflict("\(addresses[0]) and \(address) belong to different clusters; list the nodes of one"))
+            }
+            if other.hasSharedKey == false { cluster.hasSharedKey = false }
+        }
+        return cluster
+    }
+
+    /// Throws if the cluster would serve its subtrees to anyone. A shared key is a node's flag, so no shard inherits it.
+    func requireSharedKey(on cluster: ClusterProfile) throws(OperationError) {
+        guard options.auth.sharedKeyHash != nil, service.keyRing().mode != .required, cluster.hasSharedKey == false
+        else { return }
+        throw OperationError(
+            .conflict(
+                "only --api-key-file protects this cluster, so the other one would serve its data without a key; "
+                    + "start its nodes with that flag too, or first run `mneme keys create`"))
+    }
+
+    /// Adds the remedy to a cluster's refusal of a probe.
+    private static func explained(_ error: OperationError) -> OperationError {
+        let remedy = "give the key of an administrator of the new cluster (--shard-key-file)"
+        switch error.reason {
+        case .notAdmitted: return OperationError(.denied("the new cluster requires a key; \(remedy)"))
+        case .denied(let text): return OperationError(.denied("\(text); \(remedy)"))
+        case .service(.unavailable(let text)):
+            return .unavailable(
+                "nothing was changed, because \(text). Each address must be the HTTP port of a running node, "
+                    + "in a cluster of feature level \(FeatureLevel.fleet)")
+        default: return error
+        }
+    }
+
+    // MARK: Checks of this cluster
 
     /// Whether this cluster is the one that the fleet lists for its shard.
     func isListed(in fleet: FleetState) -> Bool { fleet.ownShard?.identity == service.clusterIdentity() }
 
     /// Throws if this cluster has a shard's data without being that shard, as after a restore.
     func requireListed() throws(OperationError) {
-        if let fleet = service.fleet(), !isListed(in: fleet) { throw .unavailable(Self.unlistedText(fleet)) }
+        if let fleet = service.fleet(), let problem = unlistedProblem(fleet) { throw .unavailable(problem) }
     }
 
-    private static func unlistedText(_ fleet: FleetState) -> String {
+    /// Returns why this cluster serves nothing, or nil if it is listed.
+    func unlistedProblem(_ fleet: FleetState) -> String? {
+        if isListed(in: fleet) { return nil }
+        if fleet.isRemoved {
+            return "shard '\(fleet.shardName)' was removed from its fleet; stop its nodes, and delete their data"
+        }
         guard fleet.ownShard != nil else {
             return "this cluster has not finished joining its fleet; if that lasts, repeat `mneme fleet add`"
         }
@@ -241,16 +234,22 @@ extension MemoryOperations {
             + "to make it that shard, stop the other copy and run `mneme fleet replace \(fleet.shardName) URLS`"
     }
 
-    fileprivate func requireFleet() throws(OperationError) -> FleetState {
+    /// Reads this node's state without the checks of `read`. Only for work that a cluster needs to become a shard.
+    func readEvenIfUnlisted<Value: Sendable>(
+        _ operation: String, _ body: @escaping Read<Value>
+    ) async throws(OperationError) -> Value {
+        do { return try await service.read(body) } catch { throw failure(error, during: operation) }
+    }
+
+    func requireFleet() throws(OperationError) -> FleetState {
         guard let fleet = service.fleet() else { throw OperationError(.conflict(FleetState.absenceText)) }
         return fleet
     }
 
-    private func authorizeAtRoot(_ caller: Caller) async throws(OperationError) -> FleetState {
+    func authorizeAtRoot(_ caller: Caller) async throws(OperationError) {
         try await authorizeAdmin(caller)
         try requireRoot(caller)
         try requireListed()
-        return try requireFleet()
     }
 
     /// Checks that this cluster can become a shard, and returns its identity.
@@ -266,24 +265,18 @@ extension MemoryOperations {
         return identity
     }
 
-    /// Adds the remedy to a cluster's refusal of the call to join.
-    private static func explained(_ error: OperationError) -> OperationError {
-        let remedy = "give the key of an administrator of the new cluster (--shard-key-file)"
-        switch error.reason {
-        case .notAdmitted: return OperationError(.denied("the new cluster requires a key; \(remedy)"))
-        case .denied(let text): return OperationError(.denied("\(text); \(remedy)"))
-        case .service(.unavailable(let text)):
-            return .unavailable("\(text). A new shard must be a running cluster of feature level \(FeatureLevel.fleet)")
-        default: return error
-        }
-    }
+    // MARK: Validation
 
-    /// Checks a shard's name, and returns its addresses as base URLs without duplicates.
-    private static func validated(_ name: String, _ addresses: [String]) throws(OperationError) -> [String] {
+    private static func validate(shardName name: String) throws(OperationError) {
         guard Shard.isName(name) else {
             throw .invalid(
                 "a shard's name has 1 to \(Shard.nameBytesMax) lower-case letters, digits, '-' and '_', such as eu-1")
         }
+    }
+
+    /// Checks a shard's name, and returns its addresses as base URLs without duplicates.
+    static func validated(_ name: String, _ addresses: [String]) throws(OperationError) -> [String] {
+        try validate(shardName: name)
         guard (1...Shard.addressesMax).contains(addresses.count) else {
             throw .invalid("addresses must list 1 to \(Shard.addressesMax) URLs of the cluster's nodes")
         }

@@ -26,7 +26,7 @@ public final class GossipDriver: ShardAddresses {
         state.withLock { $0.gossip?.addresses(of: shard) } ?? shard.addresses
     }
 
-    fileprivate func sites(of shard: Shard) -> Sites? {
+    func sites(of shard: Shard) -> Sites? {
         state.withLock { $0.gossip?.record(of: shard.identity)?.sites }
     }
 
@@ -38,7 +38,7 @@ public final class GossipDriver: ShardAddresses {
         }
     }
 
-    /// Carries out one round: at most two calls to one node. Does nothing outside a fleet.
+    /// Carries out one round: at most two calls to one node, and one to another. Does nothing outside a fleet.
     public func round(on operations: MemoryOperations) async {
         for case .send(let first, let peer) in step(.tick, operations.service) {
             let address: String? = if case .node(let url) = peer { url } else { await seed?() }
@@ -67,6 +67,8 @@ public final class GossipDriver: ShardAddresses {
         let own = ShardRecord(identity: service.clusterIdentity(), sites: service.sites())
         guard own.identity != 0 else { return [] }
         return state.withLock { state in
+            // A cluster that did not finish joining one fleet may join another.
+            if state.gossip?.fleet != fleet.id { state.gossip = nil }
             var gossip =
                 state.gossip.take()
                 ?? Gossip(
@@ -98,16 +100,5 @@ struct GossipCall: ShardCall {
 }
 
 extension MemoryOperations {
-    fileprivate var gossip: GossipDriver? { options.shardAddresses as? GossipDriver }
-
-    /// Adds what gossip knows about each shard: its present addresses, its regions, and a zone that it depends on.
-    func describeSites(in overview: inout FleetOverview) {
-        for (position, shard) in (overview.state?.shards ?? []).enumerated() {
-            guard let sites = gossip?.sites(of: shard) else { continue }
-            let urls = sites.nodes.compactMap(\.url)
-            if urls.count == sites.nodes.count { overview.state?.shards[position].addresses = urls }
-            overview.regions[shard.name] = sites.regions
-            if let warning = sites.zoneWarning { overview.warnings.append("shard \(shard.name): \(warning)") }
-        }
-    }
+    var gossip: GossipDriver? { options.shardAddresses as? GossipDriver }
 }

@@ -3,6 +3,13 @@
 // Shards always pull. Each leader keeps a long poll open, and after a change that a caller waits for, the root also asks
 // every shard to pull at once. A shard needs the root for nothing else.
 
+import Synchronization
+
+/// The last time at which the root confirmed that this node has all settings.
+final class SettingsConfirmation: Sendable {
+    let nanoseconds = Atomic<Int64>(0)
+}
+
 /// Asks for the settings after a cursor, and waits a while if there are none.
 struct SettingsCall: ShardCall {
     static let name = "settings"
@@ -18,17 +25,16 @@ struct SettingsCall: ShardCall {
         try caller.authorize(.admin)
         let deadline = ContinuousClock.now + .milliseconds(waitMilliseconds)
         while !hasNews(operations.service.fleet()), ContinuousClock.now < deadline {
-            guard caller.client?.hasLeft != true, caller.client?.isEnding != true else { return nil }
-            do { try await Task.sleep(for: Self.checkPause) } catch { return nil }
+            // An empty reply would confirm the asker's settings.
+            let interrupted = OperationError.unavailable("the wait for the fleet's settings was interrupted")
+            guard caller.client?.hasLeft != true, caller.client?.isEnding != true else { throw interrupted }
+            do { try await Task.sleep(for: Self.checkPause) } catch { throw interrupted }
         }
         try await operations.barrier(.linearizable, caller)
+        if operations.service.fleet()?.isRoot == true { try operations.requireListed() }
         guard hasNews(operations.service.fleet()) else { return nil }
-        do throws(ServiceError) {
-            return try await operations.service.read { (reader) throws(StoreError) in
-                try reader.settings(after: cursor).map { WireBytes($0.bytes) }
-            }
-        } catch {
-            throw operations.failure(error, during: "settings")
+        return try await operations.readEvenIfUnlisted("settings") { (reader) throws(StoreError) in
+            try reader.settings(after: cursor).map { WireBytes($0.bytes) }
         }
     }
 
@@ -68,16 +74,21 @@ extension MemoryOperations {
     private static let spreadMilliseconds = 3_000
     private static let concurrentCallsMax = 64
 
-    /// Keeps this shard's settings up to date while this node leads it. Runs until the task is cancelled.
+    /// Keeps this shard's settings up to date while this node leads it, or always if it limits the staleness of keys.
+    /// Runs until the task is cancelled.
     public func followRoot(isLeader: @Sendable () -> Bool) async {
+        let limitsStaleness = options.auth.keyStalenessSecondsMax != nil
+        var isConfirmed = false
         while !Task.isCancelled {
             let next = ContinuousClock.now + .seconds(1)
+            let wait = limitsStaleness && !isConfirmed ? 0 : Self.longPollMilliseconds
+            isConfirmed = false
             do throws(OperationError) {
                 if let fleet = service.fleet(), !fleet.isRoot, let root = fleet.shard(named: fleet.map.root),
-                    isLeader(),
-                    try await pullSettings(from: root, waitMilliseconds: Self.longPollMilliseconds)
+                    limitsStaleness || isLeader()
                 {
-                    continue
+                    isConfirmed = try await !pullSettings(from: root, waitMilliseconds: wait)
+                    if !isConfirmed || wait == 0 { continue }
                 }
             } catch {
                 options.logger.debug("this shard goes on with its last settings: \(error)")
@@ -93,7 +104,12 @@ extension MemoryOperations {
         var call = SettingsCall(cursor: fleet.settingsCursor, waitMilliseconds: waitMilliseconds)
         if !isListed(in: fleet), !fleet.isRoot { call.applicant = service.clusterIdentity() }
         let addresses = options.shardAddresses.addresses(of: shard)
-        guard let reply = try await ask(shard.name, call, as: .fleet, at: addresses) else { return false }
+        // The reply may be delayed, so it counts from the earliest time at which it can have been sent.
+        let earliestReply = now().nanoseconds + Int64(waitMilliseconds) * 1_000_000
+        guard let reply = try await ask(shard.name, call, as: .fleet, at: addresses) else {
+            settingsConfirmation.nanoseconds.store(earliestReply, ordering: .relaxed)
+            return false
+        }
         let page: SettingsPage
         do { page = try SettingsPage(bytes: reply.bytes) } catch {
             throw .unavailable("this node cannot read the fleet's settings (\(error)); upgrade it")
@@ -102,6 +118,19 @@ extension MemoryOperations {
         guard service.fleet()?.adoptedPages == fleet.adoptedPages else { return true }
         try await adopt(AdoptSettingsCommand(page, adoptedPages: fleet.adoptedPages, isRestored: !isListed(in: fleet)))
         return true
+    }
+
+    /// Why this node no longer trusts its copy of the root's keys, or nil if it does.
+    var staleKeysProblem: String? {
+        guard let limit = options.auth.keyStalenessSecondsMax, service.fleet()?.isRoot == false else { return nil }
+        let confirmed = settingsConfirmation.nanoseconds.load(ordering: .relaxed)
+        guard now().nanoseconds > Timestamp.adding(seconds: limit, to: confirmed) else { return nil }
+        return "this node has not heard from the root shard in the last \(limit) s, so its keys may have been revoked; "
+            + "restore the connection to the root, or restart the node without --max-key-staleness"
+    }
+
+    func requireFreshKeys() throws(OperationError) {
+        if let problem = staleKeysProblem { throw .unavailable(problem) }
     }
 
     func adopt(_ command: AdoptSettingsCommand) async throws(OperationError) {

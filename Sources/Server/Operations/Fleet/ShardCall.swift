@@ -16,7 +16,7 @@ public protocol ShardCall: Codable, Sendable {
     /// Whether a cluster takes the call from its administrator, without proof of the fleet's secret. The default is
     /// false.
     static var isOpenToAdministrators: Bool { get }
-    /// How long the sender waits for the reply. The default, nil, is as long as the caller waits for a write.
+    /// How long the sender waits for a reply that may take its time. The default, nil, is for one that is due at once.
     var timeoutMilliseconds: Int? { get }
 
     /// Runs the call on the shard that was asked. It must check the rights of `caller`, as any operation does.
@@ -34,15 +34,15 @@ public enum ShardCalls {
     public static let pathPrefix = "/fleet/v1/calls/"
 
     static let all: [any ShardCall.Type] = [
-        JoinCall.self, DescribeCall.self, ReplaceRootCall.self, SettingsCall.self, CatchUpCall.self,
-        MovePartCall.self, MoveCommandCall.self, MoveCompareCall.self, MoveSurveyCall.self,
+        ProbeCall.self, JoinCall.self, DescribeCall.self, ReplaceRootCall.self, SettingsCall.self, CatchUpCall.self,
+        MovePartCall.self, MoveCommandCall.self, MoveCompareCall.self, MoveSurveyCall.self, MoveCopiesCall.self,
         ListCall.self, PendingCall.self, ProjectListCall.self, SubscriptionsCall.self, LeasesCall.self, StatsCall.self,
         NamespaceCountsCall.self, NamespaceNamesCall.self, StandardsCall.self, RecordsCall.self, SpacesCall.self,
         ChangesCall.self, ChangeSummaryCall.self, EpochCall.self,
         RecallSurveyCall.self, RecallCall.self, TouchCall.self, SearchSurveyCall.self, SearchCall.self,
         NearestCall.self, RecordSurveyCall.self,
         GossipCall.self,
-        RegionsCall.self, RegistrationCall.self,
+        RegionsCall.self, RegistrationCall.self, ModelFilesCall.self,
         LocateCall.self,
     ]
 }

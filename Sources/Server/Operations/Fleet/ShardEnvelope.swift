@@ -127,6 +127,7 @@ extension MemoryOperations {
             if requiresAuthentication(service.keyRing()) { throw authenticationFailure() }
             return .keyless
         case .key:
+            try requireFreshKeys()
             if service.keyRing().permit(for: credential) == nil { try await barrier(.linearizable, caller) }
             guard let permit = service.keyRing().permit(for: credential) else {
                 throw .unavailable("shard '\(shardName ?? "")' has not received this key from the root yet; try again")

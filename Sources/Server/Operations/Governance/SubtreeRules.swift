@@ -117,8 +117,14 @@ extension MemoryOperations {
 
     /// - Parameter map: Nil outside a fleet, where the cluster stores every subtree.
     private func residencyRules(on shard: String, under map: FleetMap?) async throws(OperationError) -> [SubtreeRule] {
-        try await subtreeRules(.fleet).value.filter { rule in
-            !rule.regions.isEmpty && map.map { rule.owners(in: $0).contains(shard) } ?? true
+        try await barrier(.linearizable, .fleet)
+        return try await residencyRules().filter { rule in map.map { rule.owners(in: $0).contains(shard) } ?? true }
+    }
+
+    /// Returns the rules that name regions. A restored shard needs them too, because it may add members first.
+    func residencyRules() async throws(OperationError) -> [SubtreeRule] {
+        try await readEvenIfUnlisted("subtree rules") { (reader) throws(StoreError) in
+            try reader.subtreeRules().all.filter { !$0.regions.isEmpty }
         }
     }
 
@@ -142,13 +148,15 @@ extension Validation {
 }
 
 extension SubtreeRule {
+    /// Describes the first of the members' regions that this rule forbids, or returns nil if it allows all.
+    func violation(by found: [String?], of subject: String, _ remedy: String) -> String? {
+        guard let index = found.firstIndex(where: { !allows(region: $0) }) else { return nil }
+        let place = found[index].map { "in '\($0)'" } ?? "without a region"
+        return "'\(pattern)' may be stored only in \(regions.joined(separator: ", ")), "
+            + "but \(subject) \(place); \(remedy)"
+    }
+
     fileprivate func require(_ found: [String?], of subject: String, _ remedy: String) throws(OperationError) {
-        for region in found where !allows(region: region) {
-            let place = region.map { "in '\($0)'" } ?? "without a region"
-            throw OperationError(
-                .conflict(
-                    "'\(pattern)' may be stored only in \(regions.joined(separator: ", ")), "
-                        + "but \(subject) \(place); \(remedy)"))
-        }
+        if let text = violation(by: found, of: subject, remedy) { throw OperationError(.conflict(text)) }
     }
 }

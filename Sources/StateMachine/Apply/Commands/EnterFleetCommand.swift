@@ -6,12 +6,6 @@ public struct EnterFleetCommand: CommandDefinition {
     static let number: UInt8 = 150
     static let featureLevel = FeatureLevel.fleet
 
-    /// The tables that a new shard must have no rows in, and what users call their rows.
-    private static let contents: KeyValuePairs<String, String> = [
-        "memories": "memories", "archive": "archived memories", "records": "records", "pending": "approval requests",
-        "subscriptions": "subscriptions", "leases": "leases", "registers": "registers",
-    ]
-
     public var state: FleetState
     public init(_ state: FleetState) { self.state = state }
 
@@ -21,21 +15,44 @@ public struct EnterFleetCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         guard context.mayManageKeys else { return .refused(.notAdmitted, detail: "") }
         guard !context.isMigrating else { return .refused(.migrating, detail: "") }
-        if let problem = try problem(in: context) { return .refused(.fleetConflict, detail: problem) }
+        if let problem = try context.database.obstacle(toEntering: state.id, asRoot: state.isRoot, context.fleet) {
+            return .refused(.fleetConflict, detail: problem)
+        }
         var entered = state
         entered.adoptedPages = context.fleet.map { $0.adoptedPages + 1 } ?? 0
         try context.write(entered)
         return .counted(1)
     }
+}
 
-    private func problem(in context: ApplyContext) throws(StoreError) -> String? {
-        if let fleet = context.fleet, fleet.ownShard != nil {
-            let which = fleet.id == state.id ? "this" : state.isRoot ? "a" : "another"
-            return "the cluster is already shard '\(fleet.shardName)' of \(which) fleet"
+extension StoreReader {
+    /// Returns why this cluster cannot become a further shard of a fleet, or nil if it can.
+    /// - Parameter id: Nil if that fleet has not been founded yet.
+    public func obstacle(toJoining id: UInt64?) throws(StoreError) -> String? {
+        try database.obstacle(toEntering: id, asRoot: false, fleet)
+    }
+}
+
+extension Database {
+    /// The tables that a new shard must have no rows in, and what users call their rows.
+    private static let contents = [
+        ("memories", "memories"), ("archive", "archived memories"), ("records", "records"),
+        ("pending", "approval requests"), ("subscriptions", "subscriptions"), ("leases", "leases"),
+        ("registers", "registers"),
+    ]
+
+    fileprivate func obstacle(
+        toEntering id: UInt64?, asRoot isRoot: Bool, _ present: FleetState?
+    ) throws(StoreError) -> String? {
+        if let present, present.ownShard != nil {
+            let which = present.id == id ? "this" : isRoot ? "a" : "another"
+            return "the cluster is already shard '\(present.shardName)' of \(which) fleet"
         }
-        guard !state.isRoot else { return nil }
-        for (table, rows) in Self.contents
-        where try context.database.integer("SELECT EXISTS (SELECT 1 FROM \(table))") == 1 {
+        if present?.isRemoved == true {
+            return "the cluster was removed from a fleet; start its nodes with empty data directories"
+        }
+        guard !isRoot else { return nil }
+        for (table, rows) in Self.contents where try integer("SELECT EXISTS (SELECT 1 FROM \(table))") == 1 {
             return "the cluster has \(rows), and only an empty one can join a fleet; "
                 + "add a new cluster, and import this one's export into the fleet"
         }

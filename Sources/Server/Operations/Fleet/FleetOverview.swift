@@ -1,0 +1,63 @@
+// What a node reports about its fleet, without asking another shard.
+
+/// A fleet as this shard knows it.
+public struct FleetOverview: Sendable {
+    /// Nil outside a fleet.
+    public var state: FleetState?
+    /// The shards at their present addresses, each with the regions that its nodes have reported.
+    public var shards: [(shard: Shard, regions: [String])] = []
+    /// The move that the root runs, or on another shard, the move that it takes part in.
+    public var move: LocalMove?
+    public var warnings: [String] = []
+}
+
+/// A node's place in its fleet.
+public struct ShardStatus: Sendable {
+    public var fleetID: UInt64
+    public var name: String
+    public var isRoot: Bool
+    public var settingsVersion: UInt64
+    /// Why the node refuses the requests for its shard, with the remedy.
+    public var problem: String?
+}
+
+extension MemoryOperations {
+    /// Nil outside a fleet. It needs no leader.
+    public var shardStatus: ShardStatus? {
+        service.fleet().map {
+            ShardStatus(
+                fleetID: $0.id, name: $0.shardName, isRoot: $0.isRoot, settingsVersion: $0.settingsVersion,
+                problem: unlistedProblem($0) ?? staleKeysProblem)
+        }
+    }
+
+    public func fleetOverview(_ caller: Caller) async throws(OperationError) -> FleetOverview {
+        try await authorizeAdmin(caller)
+        guard let fleet = service.fleet() else { return FleetOverview() }
+        var overview = FleetOverview(state: fleet, move: fleet.move)
+        if let problem = unlistedProblem(fleet) {
+            overview.shards = fleet.shards.map { ($0, []) }
+            overview.warnings = [problem]
+            return overview
+        }
+        let rules = try await residencyRules().map { (rule: $0, owners: Set($0.owners(in: fleet.map))) }
+        for var shard in fleet.shards {
+            let sites = gossip?.sites(of: shard) ?? Sites()
+            let urls = sites.nodes.compactMap(\.url)
+            if !urls.isEmpty, urls.count == sites.nodes.count { shard.addresses = urls }
+            overview.shards.append((shard, sites.regions))
+            if let warning = sites.zoneWarning { overview.warnings.append("shard \(shard.name): \(warning)") }
+            overview.warnings += rules.filter { $0.owners.contains(shard.name) }.compactMap {
+                $0.rule.violation(
+                    by: sites.nodes.map(\.region), of: "shard '\(shard.name)' has a member",
+                    "correct its --region, or replace it")
+            }
+        }
+        if fleet.isRoot, overview.move == nil {
+            overview.move = try await read("move", caller) { (reader) throws(StoreError) in
+                try reader.runningMove()?.plan
+            }.value
+        }
+        return overview
+    }
+}
