@@ -26,7 +26,9 @@ struct RealCluster {
         let directory = try TemporaryDirectory(prefix: "mneme-end-to-end")
         var layout = try ClusterLayout(
             nodes: nodes, joiners: joiners, directory: directory.path, clusterID: "end-to-end", basePort: nil)
-        layout.serveArguments = serveArguments
+        // A node fills three log segments with zeros when it starts, which takes half a second at the default size.
+        let smallLog = serveArguments.contains("--segment-bytes") ? [] : RestoreFixture.segmentArguments
+        layout.serveArguments = smallLog + serveArguments
         let real = RealCluster(
             cluster: LocalCluster(layout: layout, executable: executable),
             client: MemoryClient(endpoints: layout.endpoints), directory: directory)

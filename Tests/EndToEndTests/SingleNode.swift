@@ -109,7 +109,14 @@ struct SingleNode {
     /// Returns random characters that compress to about three quarters of their size at best.
     static func noise(_ count: Int) -> String {
         let letters = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_".utf8)
-        return String(decoding: (0..<count).map { _ in letters[Int.random(in: 0..<64)] }, as: UTF8.self)
+        var bytes: [UInt8] = []
+        var bits: UInt64 = 0
+        while bytes.count < count {
+            // Each random number is slow to get, so it supplies ten letters.
+            bits = bytes.count % 10 == 0 ? .random(in: 0 ... .max) : bits >> 6
+            bytes.append(letters[Int(bits & 63)])
+        }
+        return String(decoding: bytes, as: UTF8.self)
     }
 
     /// Checks that every acknowledged memory is stored byte for byte. Titles in `maybe` are unacknowledged writes that

@@ -2,9 +2,9 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// Checks the guarantees given to users, under clocks that are wrong by minutes to years.
+/// Checks the guarantees given to users, under clocks that are wrong by minutes to years. `make sim` runs more seeds.
 @Suite struct PromiseRunTests {
-    @Test(arguments: 1...25 as ClosedRange<UInt64>)
+    @Test(arguments: 1...5 as ClosedRange<UInt64>)
     func `every guarantee holds`(_ seed: UInt64) throws {
         var run = try PromiseRun(seed: seed)
         #expect(try run.perform() == [:], "seed \(seed)")
