@@ -15,11 +15,13 @@ struct HTTPFleetTransportTests {
     private let transport = HTTPFleetTransport(certificates: nil, loops: MultiThreadedEventLoopGroup.singleton)
 
     private func send(
-        to ports: Int..., target: String = "/x", isRepeatable: Bool = false, within milliseconds: Int = 120_000
+        to ports: Int..., target: String = "/x", isRepeatable: Bool = false, downMillisecondsMax: Int? = nil
     ) async throws(ShardFailure) -> ShardResponse {
         var request = ShardRequest(
             method: "POST", target: target, headers: [], body: [1, 2], isRepeatable: isRepeatable)
-        (request.timeoutMilliseconds, request.isPrompt) = (milliseconds, true)
+        // Only these are probed early, which would add a connection in the other tests on a slow machine.
+        (request.timeoutMilliseconds, request.isPrompt) = (120_000, isRepeatable && target == "/x")
+        request.downMillisecondsMax = downMillisecondsMax
         let absent = "unix:" + NSTemporaryDirectory() + UUID().uuidString
         return try await transport.send(request, to: "s2", at: ports.map { $0 == closed ? absent : "127.0.0.1:\($0)" })
     }
@@ -103,38 +105,90 @@ struct HTTPFleetTransportTests {
         }
     }
 
-    @Test func `a read leaves a node that does not answer, and asks the next`() async throws {
-        let paused: HTTPServer.Handler = { request in
+    @Test func `a paused node holds up one read, and after that no request until it is ready`() async throws {
+        let (isPaused, writes) = (Flag(), Counter())
+        let pausing: HTTPServer.Handler = { request in
+            if request.path == "/write" { writes.value.add(1, ordering: .relaxed) }
             await #expect(throws: Never.self) {
-                try await waitUntil("the client leaves") { request.client?.hasLeft == true }
+                try await waitUntil("the node resumes") {
+                    !isPaused.value.load(ordering: .relaxed) || request.client?.hasLeft == true
+                }
             }
-            return APIResponse(status: 500)
+            return APIResponse(status: 200)
         }
-        try await withListener(handler: paused) { first, _ in
-            try await withListener(handler: { _ in APIResponse(status: 200) }) { second, _ in
-                // On a busy machine the second node may miss its share of the time too. A new transport avoids neither.
-                try await waitUntil("the second node answers") {
+        try await withListener(handler: pausing) { first, _ in
+            try await withListener(handler: { _ in APIResponse(status: 201) }) { second, _ in
+                defer { isPaused.value.store(false, ordering: .relaxed) }
+                #expect(try await send(to: first, second, isRepeatable: true).status == 201)
+                #expect(try await send(to: first, second, target: "/write").status == 201)
+                #expect(writes.value.load(ordering: .relaxed) == 0)
+                let failure = await #expect(throws: ShardFailure.self) {
+                    try await send(to: first, isRepeatable: true, downMillisecondsMax: 0)
+                }
+                #expect(failure == .notSent("127.0.0.1:\(first): it does not answer, or has no leader"))
+                isPaused.value.store(false, ordering: .relaxed)
+                try await waitUntil("the node is asked again") {
                     do {
-                        return try await Self().send(to: first, second, isRepeatable: true, within: 600).status == 200
-                    } catch { return false }
+                        return try await send(to: first, isRepeatable: true, downMillisecondsMax: 0).status == 200
+                    } catch {
+                        return false
+                    }
                 }
             }
         }
     }
 
-    @Test func `an address that has failed is tried last`() {
-        let pool = ShardConnections()
-        pool.avoid("a")
-        #expect(pool.ordered(["a", "b", "c"]) == ["b", "c", "a"])
+    @Test func `a read waits for a slow node that is ready, and leaves one that has no leader`() async throws {
+        let probes = Counter()
+        let slow: HTTPServer.Handler = { request in
+            guard request.path != "/readyz" else {
+                probes.value.add(1, ordering: .relaxed)
+                return APIResponse(status: 200)
+            }
+            await #expect(throws: Never.self) {
+                try await waitUntil("the node is probed twice") { probes.value.load(ordering: .relaxed) >= 2 }
+            }
+            return APIResponse(status: 200)
+        }
+        let cutOff: HTTPServer.Handler = { request in
+            await #expect(throws: Never.self) {
+                try await waitUntil("the client leaves") {
+                    request.path == "/readyz" || request.client?.hasLeft == true
+                }
+            }
+            return APIResponse(status: 503)
+        }
+        try await withListener(handler: cutOff) { first, _ in
+            try await withListener(handler: slow) { second, _ in
+                let response = try await send(to: first, second, isRepeatable: true)
+                #expect(response.status == 200)
+            }
+        }
     }
 
-    @Test func `each shard has a bound of its own`() {
-        let pool = ShardConnections()
-        let paused = ShardConnections.Lane(destination: "s2", isLong: false)
-        #expect(
-            (0...ShardConnections.requestsMax).count { _ in pool.admit(to: paused) } == ShardConnections.requestsMax)
-        #expect(pool.admit(to: .init(destination: "s3", isLong: false)))
-        pool.leave(paused)
-        #expect(pool.admit(to: paused) && !pool.admit(to: paused))
+    @Test func `an address that has failed is tried last`() {
+        let health = NodeHealth()
+        #expect(health.best(of: ["a", "b", "c"]) == "a")
+        health.noteFailure(of: "a")
+        #expect(health.best(of: ["a", "b", "c"]) == "b" && health.best(of: ["a"]) == "a")
     }
+
+    @Test func `each shard has a bound of its own, which watches do not use up`() {
+        func lane(_ shard: String, call: String, isPrompt: Bool = true) -> ShardConnections.Lane {
+            var request = ShardRequest(method: "POST", target: call, headers: [], body: [], isRepeatable: true)
+            request.isPrompt = isPrompt
+            return ShardConnections.Lane(request, to: shard)
+        }
+        let pool = ShardConnections()
+        let watch = lane("s2", call: "changes", isPrompt: false)
+        #expect((0...ShardConnections.requestsMax).count { _ in pool.admit(to: watch) } == ShardConnections.requestsMax)
+        #expect(pool.admit(to: lane("s3", call: "changes", isPrompt: false)))
+        #expect(
+            pool.admit(to: lane("s2", call: "list")) && pool.admit(to: lane("s2", call: "settings", isPrompt: false)))
+        pool.leave(watch)
+        #expect(pool.admit(to: watch) && !pool.admit(to: watch))
+    }
+
+    private final class Flag: Sendable { let value = Atomic(true) }
+    private final class Counter: Sendable { let value = Atomic(0) }
 }

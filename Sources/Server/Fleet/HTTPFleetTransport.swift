@@ -4,10 +4,12 @@ import Operations
 
 /// Carries requests to other shards over their HTTP ports.
 public final class HTTPFleetTransport: FleetTransport {
-    /// A request that may take longer counts against a bound of its own, so that waiters cannot crowd out other work.
-    private static let shortRequestMilliseconds = 25_000
+    /// The silence after which a node is probed. It is longer for a long poll, which a healthy node leaves unanswered.
+    private static let promptSilence = Duration.milliseconds(500)
+    private static let pollSilence = Duration.seconds(6)
 
     private let pool = ShardConnections()
+    private let health = NodeHealth()
     private let trust: ClientTrust?
     private let loops: any EventLoopGroup
 
@@ -21,45 +23,94 @@ public final class HTTPFleetTransport: FleetTransport {
     public func send(
         _ request: ShardRequest, to destination: String, at addresses: [String]
     ) async throws(ShardFailure) -> ShardResponse {
-        let lane = ShardConnections.Lane(
-            destination: destination, isLong: request.timeoutMilliseconds > Self.shortRequestMilliseconds)
+        let lane = ShardConnections.Lane(request, to: destination)
         guard pool.admit(to: lane) else {
             throw .notSent("\(ShardConnections.requestsMax) requests of this node are already waiting for it")
         }
         defer { pool.leave(lane) }
-        let deadline = ContinuousClock.now + .milliseconds(request.timeoutMilliseconds)
-        var (causes, wasSent) = ([String](), false)
-        for (index, address) in pool.ordered(addresses).enumerated() {
-            // A paused node must leave time to ask the next one.
-            let sharesTime = request.isRepeatable && request.isPrompt && index + 1 < addresses.count
+        let start = ContinuousClock.now
+        let deadline = start + .milliseconds(request.timeoutMilliseconds)
+        let patienceEnd = request.downMillisecondsMax.map { start + .milliseconds($0) } ?? deadline
+        var (candidates, causes, wasSent) = (addresses, [String](), false)
+        while let address = health.best(of: candidates) {
+            let shouldLeave = { [health, candidates] in
+                request.isRepeatable && health.isDown(address)
+                    && (patienceEnd <= .now || !candidates.allSatisfy(health.isDown))
+            }
+            if shouldLeave(), patienceEnd <= .now {
+                causes = candidates.map { "\($0): it does not answer, or has no leader" }
+                break
+            }
             do {
-                let end = sharesTime ? deadline - (deadline - .now) / 2 : deadline
-                let response = try await send(request, to: address, until: end)
+                let response = try await attempt(request, to: address, until: deadline, unless: shouldLeave)
                 if response.header(ShardResponse.wrongNodeHeader) == nil { return response }
                 causes.append("\(address): it belongs to another shard or fleet")
             } catch {
                 causes.append("\(address): \(error)")
                 wasSent = wasSent || error.mayHaveTakenEffect
+                if Task.isCancelled || request.client?.hasLeft == true { break }
+                // A node that was left remains a candidate, because it may be up again after an election.
+                if case .timedOut = error, request.isRepeatable, .now < deadline { continue }
             }
-            if Task.isCancelled || request.client?.hasLeft == true { break }
-            pool.avoid(address)
+            health.noteFailure(of: address)
+            candidates.removeAll { $0 == address }
             if deadline <= .now || (wasSent && !request.isRepeatable) { break }
         }
         let text = causes.isEmpty ? "it has no address" : causes.suffix(3).joined(separator: "; ")
         throw wasSent ? .broken(text) : .notSent(text)
     }
 
-    private func send(
-        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant
+    /// Sends a request to one node, and probes that node while it is silent.
+    /// - Parameter shouldLeave: Whether to stop waiting before the deadline.
+    private func attempt(
+        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant,
+        unless shouldLeave: () -> Bool
     ) async throws(ExchangeError) -> ShardResponse {
+        let start = ContinuousClock.now
+        var nextProbe = request.isPrompt ? Self.promptSilence : Self.pollSilence
+        do {
+            return try await send(request, to: address, until: deadline) {
+                if case let silence = ContinuousClock.now - start, silence >= nextProbe {
+                    nextProbe = silence + min(silence, Self.pollSilence)
+                    probe(address)
+                }
+                return !shouldLeave()
+            }
+        } catch {
+            if .now - start >= Self.promptSilence { probe(address) }
+            throw error
+        }
+    }
+
+    /// Asks a node whether it is ready. One that refuses connections does not count as down, because it delays nobody.
+    private func probe(_ address: String) {
+        health.check(address) { [self] timeout in
+            let request = ShardRequest(method: "GET", target: "/readyz", headers: [], body: [], isRepeatable: true)
+            let start = ContinuousClock.now
+            do { return try await send(request, to: address, until: start + timeout) { true }.status == 503 } catch {
+                health.noteFailure(of: address)
+                return .now - start >= Self.promptSilence
+            }
+        }
+    }
+
+    private func send(
+        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant, keepsWaiting: () -> Bool
+    ) async throws(ExchangeError) -> ShardResponse {
+        func exchange(on connection: HTTPConnection) async throws(ExchangeError) -> ShardResponse {
+            let exchange = ShardExchange(connection, client: request.client) { [pool] in pool.keep($0, to: address) }
+            do { return try await exchange.response(to: request, until: deadline, keepsWaiting: keepsWaiting) } catch {
+                throw error as? ExchangeError ?? .malformed("\(error)")
+            }
+        }
         if let kept = pool.takeConnection(to: address) {
-            do { return try await exchange(request, on: kept, to: address, until: deadline) } catch {
+            do { return try await exchange(on: kept) } catch {
                 // A node may close an idle connection just as it is reused, which says nothing about its health.
                 guard case .closed(let afterSending) = error, request.isRepeatable || !afterSending, !Task.isCancelled
                 else { throw error }
             }
         }
-        return try await exchange(request, on: connect(to: address, until: deadline), to: address, until: deadline)
+        return try await exchange(on: connect(to: address, until: deadline))
     }
 
     private func connect(
@@ -74,18 +125,6 @@ public final class HTTPFleetTransport: FleetTransport {
             return try await HTTPConnection.connect(to: endpoint, on: loops.next(), limits: limits).get()
         } catch {
             throw error as? ExchangeError ?? .connectFailed("\(error)")
-        }
-    }
-
-    private func exchange(
-        _ request: ShardRequest, on connection: HTTPConnection, to address: String,
-        until deadline: ContinuousClock.Instant
-    ) async throws(ExchangeError) -> ShardResponse {
-        let exchange = ShardExchange(connection, client: request.client) { [pool] in pool.keep($0, to: address) }
-        do {
-            return try await exchange.response(to: request, until: deadline) { pool.avoid(address) }
-        } catch {
-            throw error as? ExchangeError ?? .malformed("\(error)")
         }
     }
 }

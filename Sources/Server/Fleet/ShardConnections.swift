@@ -1,14 +1,25 @@
 import MnemeHTTPClient
+import Operations
 import Synchronization
 
-/// The connections from one node to other shards: how many are in use, which are idle, and which addresses have failed.
+/// The connections from one node to other shards: how many are in use, and which are idle.
 ///
 /// Each shard has its own bound, so one that has stopped answering cannot use up what the others need.
 final class ShardConnections: Sendable {
-    /// The requests that share one bound.
+    /// The requests that share one bound. Those that may wait long have their own, so that they cannot crowd out others.
     struct Lane: Hashable {
-        var destination: String
-        var isLong: Bool
+        private static let shortMillisecondsMax = 25_000
+
+        let destination: String
+        let isLong: Bool
+        /// The path of a call that is not prompt, such as the long poll of a watch.
+        let call: String?
+
+        init(_ request: ShardRequest, to destination: String) {
+            self.destination = destination
+            isLong = request.timeoutMilliseconds > Self.shortMillisecondsMax
+            call = request.isPrompt ? nil : request.target
+        }
     }
 
     private struct State {
@@ -16,7 +27,6 @@ final class ShardConnections: Sendable {
         /// The idle connections of each address, oldest first.
         var idle: [String: [(connection: HTTPConnection, since: ContinuousClock.Instant)]] = [:]
         var idleCount = 0
-        var failures: [String: ContinuousClock.Instant] = [:]
         var lastSweep = ContinuousClock.now
     }
 
@@ -24,13 +34,13 @@ final class ShardConnections: Sendable {
     private static let idleMax = 512
     /// Far less than a node's idle timeout, so that a write is not sent on a connection that is about to be closed.
     private static let idleTimeMax = Duration.seconds(30)
-    private static let avoidance = Duration.seconds(15)
 
     private let state = Mutex(State())
 
     /// Counts a request, unless its lane is full.
     func admit(to lane: Lane) -> Bool {
         state.withLock { state in
+            Self.sweep(&state)
             guard state.requests[lane, default: 0] < Self.requestsMax else { return false }
             state.requests[lane, default: 0] += 1
             return true
@@ -40,18 +50,6 @@ final class ShardConnections: Sendable {
     func leave(_ lane: Lane) {
         state.withLock { state in state.requests[lane] = state.requests[lane].flatMap { $0 > 1 ? $0 - 1 : nil } }
     }
-
-    /// Puts the addresses that have failed recently last, with the most recent failure at the end.
-    func ordered(_ addresses: [String]) -> [String] {
-        let failures = state.withLock { state in
-            Self.sweep(&state)
-            return addresses.compactMap { address in state.failures[address].map { (address: address, at: $0) } }
-        }
-        let failed = failures.sorted { $0.at < $1.at }.map(\.address)
-        return addresses.filter { !failed.contains($0) } + failed
-    }
-
-    func avoid(_ address: String) { state.withLock { $0.failures[address] = .now } }
 
     func takeConnection(to address: String) -> HTTPConnection? {
         state.withLock { state in
@@ -71,12 +69,11 @@ final class ShardConnections: Sendable {
         }
     }
 
-    /// Closes old idle connections and forgets old failures, at most once a second.
+    /// Closes old idle connections, at most once a second.
     private static func sweep(_ state: inout State) {
         let now = ContinuousClock.now
         guard now - state.lastSweep > .seconds(1) else { return }
         state.lastSweep = now
-        state.failures = state.failures.filter { now - $0.value < avoidance }
         for (address, kept) in state.idle {
             let old = kept.prefix { now - $0.since > idleTimeMax }
             for entry in old { entry.connection.close() }

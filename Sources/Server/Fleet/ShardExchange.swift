@@ -5,9 +5,9 @@ import Synchronization
 
 /// One request and its response on one connection. It closes the connection unless the response was read to its end.
 final class ShardExchange: Sendable {
-    /// How often a wait checks whether the client is still there.
-    private static let pollInterval = TimeAmount.milliseconds(100)
-    private static let promptAnswer = Duration.seconds(1)
+    /// How often a wait checks whether the client is still there. Long polls are many and mostly idle, so they check less.
+    private static let promptInterval = Duration.milliseconds(100)
+    private static let idleInterval = Duration.seconds(1)
     /// Streams of events report progress at least every 15 s, so a longer silence means that their node has stopped.
     private static let silenceMax = Duration.seconds(45)
     /// The limit on the reply of a call. A longer response to a client is passed on while it arrives.
@@ -29,9 +29,9 @@ final class ShardExchange: Sendable {
     deinit { if !isKept.load(ordering: .relaxed) { connection.close() } }
 
     /// Sends the request. A response without a length is returned as soon as it has begun, with a stream of the rest.
-    /// - Parameter onSilence: Called while the answer to a prompt request is overdue.
+    /// - Parameter keepsWaiting: Called at intervals until the response begins. If it returns false, the request times out.
     func response(
-        to request: ShardRequest, until deadline: ContinuousClock.Instant, onSilence: () -> Void
+        to request: ShardRequest, until deadline: ContinuousClock.Instant, keepsWaiting: () -> Bool
     ) async throws -> ShardResponse {
         let endpoint = connection.endpoint
         let message = HTTPRequest(
@@ -40,8 +40,9 @@ final class ShardExchange: Sendable {
         let start = ContinuousClock.now
         let chunks = try await StreamedResponse(message, on: connection)
         var body: [UInt8] = []
+        let interval = request.isPrompt ? Self.promptInterval : Self.idleInterval
         while true {
-            let chunk = try await next(of: chunks)
+            let chunk = try await next(of: chunks, within: min(interval, max(.milliseconds(1), deadline - .now)))
             body += chunk.response?.bodyBytes ?? []
             if let head = chunk.response, chunk.isLast || Self.streams(head, after: body.count, for: request) {
                 let fields = head.fields.map { (name: $0.name.lowercased(), value: $0.value) }
@@ -53,11 +54,11 @@ final class ShardExchange: Sendable {
                 }
                 return response
             }
-            if request.isPrompt, chunk.response == nil, .now - start > Self.promptAnswer { onSilence() }
             guard body.count <= Self.bufferedBytesMax else {
                 throw ExchangeError.bodyTooLarge(bytesMax: Self.bufferedBytesMax)
             }
-            guard ContinuousClock.now < deadline, client?.hasLeft != true else {
+            guard ContinuousClock.now < deadline, client?.hasLeft != true, chunk.response != nil || keepsWaiting()
+            else {
                 throw ExchangeError.timedOut(afterMilliseconds: Int64((.now - start) / .milliseconds(1)))
             }
         }
@@ -71,9 +72,9 @@ final class ShardExchange: Sendable {
         return head.header("content-length") == nil || bytes > bufferedBytesMax
     }
 
-    private func next(of chunks: StreamedResponse) async throws -> StreamedResponse.Chunk {
+    private func next(of chunks: StreamedResponse, within wait: Duration) async throws -> StreamedResponse.Chunk {
         try await withTaskCancellationHandler {
-            try await chunks.next(within: Self.pollInterval)
+            try await chunks.next(within: TimeAmount(wait))
         } onCancel: {
             connection.close()
         }
@@ -83,7 +84,7 @@ final class ShardExchange: Sendable {
         let isEndless = head.header("content-type") == "text/event-stream"
         var lastHeard = ContinuousClock.now
         while !(isEndless && client?.isEnding == true) {
-            let chunk = try await next(of: chunks)
+            let chunk = try await next(of: chunks, within: Self.idleInterval)
             if let bytes = chunk.response?.bodyBytes, !bytes.isEmpty {
                 try await sink(bytes)
                 lastHeard = .now

@@ -72,10 +72,13 @@ extension StoreReader {
         func shows(_ memory: Memory?) -> Bool { memory.map { canSee($0) && owns($0.namespace) } ?? false }
         switch kind {
         case .live: return shows(try memory(id: id))
-        case .archived: return shows(try database.archivedVersion(of: id))
+        case .archived: return shows(try archivedMemory(id: id))
         case .pending: return try pendingAction(id: id).map { owns($0.namespace) } ?? false
         case .known: return shows(try history(of: id, before: nil, limit: 1)?.versions.first?.memory)
-        case .erasable: return try holds(id, as: .known) ? true : holds(id, as: .pending)
+        case .erasable:
+            // The files may hold a text that the history has dropped, and the history moves with its namespace.
+            if try database.lastWrite(of: id)?.namespace.map({ canRead($0) && owns($0) }) == true { return true }
+            return try holds(id, as: .known) ? true : holds(id, as: .pending)
         case .subscription:
             let sql = "SELECT namespace_filter FROM subscriptions WHERE id = ?1"
             return try database.row(sql, [.text(id)]) { $0.optionalText(0).map(owns) ?? true } ?? false

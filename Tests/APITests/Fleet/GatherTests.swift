@@ -215,7 +215,6 @@ import Testing
         let reads: [(String, String?)] = [
             ("GET memories?", nil), ("GET memories?namespace=up&", nil), ("GET stats?", nil), ("GET taxonomy?", nil),
             ("GET pending?", nil), ("GET subscriptions?", nil), ("GET /api/v2/leases?", nil),
-            ("GET /api/v2/shards?", nil),
             ("GET namespaces?namespace=org&inherit=true&", nil), ("POST session/start?", "{}"),
             ("POST /api/v2/read?", "{'reads':[{'prefix':[]}]}"), ("POST /api/v2/spaces?", "{}"),
         ]
@@ -240,6 +239,40 @@ import Testing
         #expect(await tool("list", "").contains("partial=true"))
         #expect(await tool("list", "'partial':true").contains("missing_shards:s3"))
         #expect(await tool("recall", "'context':'t1','namespace':'org'").contains("missing_shards:s3"))
+    }
+
+    @Test func `without the root, a session and an agent's tools name it and serve their namespace`() async throws {
+        let fleet = try await TestFleet(shards: 3, placing: ["org/eu": "s2"])
+        let node = fleet.node("s3")
+        let id = await node.store(201, "lantern", in: "org/eu", by: nil)
+        fleet.stop("s1")
+        let session = await node.expect(200, "POST session/start", "{'namespace':'org/eu'}", by: nil)
+        #expect(session["memories"]?.arrayValue?.first?["id"] == .string(id) && session["missing_shards"] == ["s1"])
+        let tools = [("memory_session_start", ""), ("list", ""), ("recall", ",'query':'lantern','min_score':0")]
+        for (tool, more) in tools {
+            let call = "'name':'\(tool)','arguments':{'namespace':'org/eu'\(more)"
+            let profile = tool.hasPrefix("memory_") ? "all" : "agent"
+            let text = await node.rpc("tools/call", call + "}", profile: profile, by: nil).text
+            #expect(text.contains(id.prefix(8)) && text.contains("missing_shards"), "\(text)")
+            let strict = await node.rpc("tools/call", call + ",'partial':false}", profile: profile, by: nil)
+            #expect(strict.text.contains("isError"), "\(strict.text)")
+        }
+        await node.expect(503, "POST session/start?partial=false", "{'namespace':'org/eu'}", by: nil)
+        await node.expect(503, "POST session/start", "{'namespace':'home'}", by: nil)
+        // These have no partial answer, so their errors must not suggest one.
+        for line in ["GET /api/v2/watch", "GET /api/v2/shards"] {
+            #expect(await !node.expect(503, line, by: nil).text.contains("partial"))
+        }
+    }
+
+    @Test func `any key can list all shards, also those that own nothing`() async throws {
+        let fleet = try await TestFleet(shards: 2)
+        let node = fleet.node("s1")
+        await node.expect(201, "POST \(KeyedNode.keys)", KeyedNode.body("root", "admin:**"), by: nil)
+        await node.grant("auditor", "audit:**")
+        let all = await node.expect(200, "GET /api/v2/shards?all=true", by: "auditor")
+        expectSame(all["shards"]?.arrayValue?.map { $0["name"] }, ["s1", "s2"])
+        await node.expect(403, "GET /api/v2/shards", by: "auditor")
     }
 
     @Test func `a subtree that moves during a read is counted once`() async throws {
@@ -279,6 +312,13 @@ import Testing
         expectSame(blind?["updated"], [])
         twins.fleet.start("s3")
         expectSame(await poll(after: blind?["last"])?["updated"], ["memory://namespaces/up"])
+
+        let before = await poll(after: nil)
+        twins.fleet.network.clearSent()
+        let own = Twins.rpc(
+            "mneme/updated", "'uris':['memory://namespaces/team'],'after':\(before?["last"]?.text ?? "")")
+        expectSame(await twins.call(twins.fleet["s1"], "POST /mcp", own).json["result"]?["updated"], [])
+        #expect(twins.fleet.network.sent.isEmpty)
     }
 }
 

@@ -78,6 +78,31 @@ struct LocatingTests {
         await node.expect(404, line, by: nil)
     }
 
+    @Test func `a deleted memory is not found, whichever namespace the write names`() async throws {
+        let id = await node.store(in: "eu", by: nil)
+        await node.expect(200, "DELETE memories/\(id)", by: nil)
+        await node.expect(404, "PUT memories/\(id)", "{'namespace':'us'}", by: nil)
+    }
+
+    @Test func `a memory that a consolidation has archived is found for its restore`() async throws {
+        let ids = [await node.store(201, "a", in: "eu", by: nil), await node.store(201, "b", in: "eu", by: nil)]
+        let body = "{'ids':['\(ids[0])','\(ids[1])'],'title':'s','summary':'s','namespace':'eu'}"
+        await node.expect(201, "POST consolidate", body, by: nil)
+        await node.expect(200, "POST archive/\(ids[0])/restore", by: nil)
+    }
+
+    @Test func `a long prefix waits for a shard that is down only if no other has it`() async throws {
+        let prefix = await node.store(in: "us", by: nil).prefix(8)
+        // The shard answers only a request that waits for it, as during an election.
+        fleet.network.intercept { request, address in
+            address == "http://s2" && request.downMillisecondsMax == 0 ? .refused : .delivered
+        }
+        fleet.network.clearSent()
+        await node.expect(200, "GET memories/\(prefix)", by: nil)
+        #expect(!fleet.network.sent.contains { $0.address == "http://s2" })
+        await node.expect(200, "GET memories/\(await node.store(in: "eu", by: nil).prefix(8))", by: nil)
+    }
+
     @Test func `a deleted or archived memory is found for its history, revert, restore and erasure`() async throws {
         let (deleted, archived) = (
             await node.store(201, "a", in: "eu", by: nil), await node.store(201, "b", in: "us", by: nil)

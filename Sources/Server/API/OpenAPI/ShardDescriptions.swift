@@ -7,7 +7,10 @@ enum ShardDescriptions {
     static let all = [
         RouteDescription(
             "GET /api/v2/shards", "listShards", "List the shards that own readable namespaces; none outside a fleet",
-            query: ["namespace?": .text.described("Only this namespace and those below it.")],
+            query: [
+                "namespace?": .text.described("Only this namespace and those below it."),
+                "all?": .flag.described("All shards, also those that own nothing. Any key may ask for these."),
+            ],
             responses: [200: ["shards": .list(shard)]]),
         RouteDescription(
             "POST /api/v2/owners", "findOwners", "Find the shard that owns each namespace",
@@ -28,14 +31,14 @@ extension RouteDescription {
         "POST /api/v1/check_duplicate", "POST /api/v1/session/start", "GET /api/v1/namespaces",
         "GET /api/v1/namespaces/{ns}/standard", "GET /api/v1/taxonomy", "GET /api/v1/stats", "GET /api/v1/pending",
         "GET /api/v1/subscriptions", "GET /api/v2/leases", "POST /api/v2/read", "POST /api/v2/spaces",
-        "GET /api/v2/shards",
     ]
 
     /// Adds the parameter `partial` to a gathered operation.
     var withPartial: RouteDescription {
         guard Self.gathered.contains(label) else { return self }
         let partial = Shape.flag.described(
-            "In a fleet, leave out the shards that do not answer, and name them in the member `missing_shards`.")
+            "In a fleet, true leaves out the shards that do not answer, and names them in the member `missing_shards`. "
+                + "By default only a recall or session start in a namespace does so, for what that inherits.")
         return with(\.query, query.adding(["partial?": partial]))
     }
 }

@@ -93,7 +93,7 @@ struct ResourceReader: Sendable {
     /// Returns the URIs that may have changed after a position in the store's change stream, and the latest position.
     /// With nil, only the latest position is returned.
     func updated(_ uris: [String], after position: JSONValue?) async throws -> (updated: [String], last: JSONValue) {
-        let (changed, last) = try await changes(after: position)
+        let (changed, last) = try await changes(of: uris, after: position)
         var updated: [String] = []
         for uri in uris where !changed.isEmpty {
             guard let resource = Resource(uri: uri), try await isAffected(resource, by: changed) else { continue }
@@ -103,7 +103,8 @@ struct ResourceReader: Sendable {
     }
 
     /// A position is a number, or in a fleet an object with a number for each shard.
-    private func changes(after position: JSONValue?) async throws -> (ChangeSummary, last: JSONValue) {
+    private func changes(of uris: [String], after position: JSONValue?) async throws -> (ChangeSummary, last: JSONValue)
+    {
         guard operations.isInFleet else {
             let changed = try await operations.changed(after: position?.integerValue.map { Int64($0) }, caller).value
             return (changed, .integer(changed.last))
@@ -112,7 +113,8 @@ struct ResourceReader: Sendable {
         for member in position?.objectValue?.members ?? [] {
             known?[member.key] = member.value.integerValue.map { Int64($0) }
         }
-        let (changed, last) = try await operations.changed(afterEach: known, caller)
+        let reach = ShardReach.union(uris.compactMap { Resource(uri: $0)?.reach })
+        let (changed, last) = try await operations.changed(afterEach: known, within: reach, caller)
         return (changed, .object(JSONObject(last.map { ($0.key, .integer($0.value)) })))
     }
 
@@ -130,6 +132,16 @@ struct ResourceReader: Sendable {
                 return changed.hasRemovals
             }
             return changed.memoryIDs.contains(standard.memoryID)
+        }
+    }
+}
+
+extension Resource {
+    /// The namespaces in which a change can affect this resource.
+    fileprivate var reach: ShardReach {
+        switch self {
+        case .memory, .namespaces: .subtree(nil)
+        case .namespace(let name), .standard(let name): .namespaces([name])
         }
     }
 }

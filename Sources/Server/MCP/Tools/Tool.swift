@@ -146,9 +146,7 @@ struct Tool: Sendable {
         call.arguments = arguments.values
         call.caller = call.caller.viewing(from: call.name("as_agent"))
         if effect == .reads, call.operations.isInFleet {
-            (call.caller.acceptsPartial, call.caller.missingShards) = (
-                call.flag(Property.partial.name), MissingShards()
-            )
+            call.caller.allowMissingShards(partial: call.arguments[Property.partial.name]?.boolValue)
         }
         do {
             let result = try await handler(call).adding("warning", arguments.warning.map { .string($0) })

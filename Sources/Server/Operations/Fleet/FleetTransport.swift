@@ -13,8 +13,10 @@ public struct ShardRequest: Sendable {
     public var isRepeatable: Bool
     /// The time for all attempts together, until the response has arrived or its stream has begun.
     public var timeoutMilliseconds = 0
-    /// Whether a healthy node answers at once, so that silence is a reason to prefer another.
+    /// Whether a healthy node usually answers at once, unlike in a long poll.
     public var isPrompt = false
+    /// How long a repeatable request waits while every node of the shard is down. Nil is until its timeout.
+    public var downMillisecondsMax: Int?
     /// The client that waits for the response. The request is abandoned when it leaves.
     public var client: (any WaitingClient)?
 

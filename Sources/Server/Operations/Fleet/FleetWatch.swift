@@ -80,7 +80,7 @@ public actor FleetWatch {
     ) async throws(OperationError) {
         (self.operations, self.pattern) = (operations, pattern)
         var caller = caller
-        caller.acceptsPartial = false
+        (caller.acceptsPartial, caller.missingShards) = (false, nil)
         self.caller = caller
         let reach = ShardReach(try operations.watchedNamespaces(pattern ?? Grant.everywhere, caller))
         try Self.check(shardCount: operations.owners(within: reach, caller)?.count ?? 0)
@@ -106,7 +106,7 @@ public actor FleetWatch {
                 ?? operations.service.fleet()?.shards.first { $0.identity == position.cluster }?.name
             guard let shard else {
                 throw .lostPosition(
-                    "this position is from another fleet, or from before one of its shards was restored")
+                    "this position is from another fleet, or from before one of its shards was restored or removed")
             }
             streams[shard] = ShardChanges(position: position)
         }

@@ -15,8 +15,6 @@ struct ShardPart<Reply: Sendable>: Sendable {
 public final class MissingShards: Sendable {
     private let shards = Mutex(Set<String>())
 
-    public init() {}
-
     /// Ordered by name.
     public var names: [String] { shards.withLock { $0.sorted() } }
 
@@ -27,6 +25,8 @@ extension MemoryOperations {
     private static let partsAtOnceMax = 16
     /// Clients give an attempt 10 s, and must learn before then which shard is silent.
     private static let partMillisecondsMax = 8_000
+    /// The wait for a shard outside `Caller.requiredReach`. It covers an election, or the embedding of recent writes.
+    private static let optionalPartMillisecondsMax = 3_000
 
     public var isInFleet: Bool { service.fleet() != nil }
 
@@ -83,15 +83,18 @@ extension MemoryOperations {
         let wait = caller.milliseconds(atMost: min(options.readTimeoutMilliseconds, caller.waitMillisecondsMax))
         let deadline = ContinuousClock.now + .milliseconds(wait)
         var pause = Duration.milliseconds(5)
-        var asking = caller
-        asking.waitMillisecondsMax = min(caller.waitMillisecondsMax, Self.partMillisecondsMax)
         var isFirstRound = true
         while true {
             guard let map = fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
             var parts: [ShardPart<Call.Reply>] = []
             var missing: [(shard: String, reason: String)] = []
             var isMoving = false
-            for part in await ask(each: try plan(map), as: { [asking] in asking.expecting(epoch: map.epoch(of: $0)) }) {
+            let required = caller.requiredShards(in: map)
+            // Asking a shard that the answer already lacks would double the wait.
+            let absent = caller.missingShards?.names.filter { caller.canDoWithout($0, required) } ?? []
+            let calls = try plan(map).filter { !absent.contains($0.key) }
+            let replies = await ask(each: calls, as: { Self.caller(caller, ofPartOn: $0, map, required) })
+            for part in replies {
                 switch part.reply {
                 case .success(let reply): parts.append(ShardPart(shard: part.shard, reply: reply))
                 case .failure(let error):
@@ -113,25 +116,46 @@ extension MemoryOperations {
                 pause = min(pause * 2, .milliseconds(200))
                 continue
             }
-            guard caller.acceptsPartial, let report = caller.missingShards else { throw .incomplete(missing) }
-            report.add(missing.map(\.shard))
+            let needed = missing.filter { !caller.canDoWithout($0.shard, required) }
+            guard needed.isEmpty else { throw .incomplete(needed, offersPartial: caller.missingShards != nil) }
+            caller.missingShards?.add(missing.map(\.shard))
             return parts
         }
     }
 
+    private static func caller(
+        _ caller: Caller, ofPartOn shard: String, _ map: FleetMap, _ required: Set<String>?
+    ) -> Caller {
+        var asking = caller.expecting(epoch: map.epoch(of: shard))
+        asking.skipsDownShards = caller.canDoWithout(shard, required)
+        let limit = asking.skipsDownShards && !caller.acceptsPartial ? optionalPartMillisecondsMax : partMillisecondsMax
+        asking.waitMillisecondsMax = min(caller.waitMillisecondsMax, limit)
+        return asking
+    }
+
     /// Makes a call on each of several shards, a bounded number at once.
+    /// - Parameter isEnough: Is given each result as it arrives. If it returns true, the other calls are cancelled.
     /// - Returns: The results, ordered by shard.
     func ask<Call: ShardCall>(
-        each calls: [String: Call], as caller: @Sendable (String) -> Caller
+        each calls: [String: Call], as caller: @Sendable (String) -> Caller,
+        until isEnough: (ShardPart<Result<Call.Reply, OperationError>>) -> Bool = { _ in false }
     ) async -> [ShardPart<Result<Call.Reply, OperationError>>] {
         let requests = calls.sorted { $0.key < $1.key }.map { (shard: $0.key, call: $0.value, caller: caller($0.key)) }
+        // The result is a struct, because an optimized build of Swift 6.3 crashed on a tuple.
         return await withTaskGroup(of: ShardPart<Result<Call.Reply, OperationError>>.self) { group in
             var parts: [ShardPart<Result<Call.Reply, OperationError>>] = []
-            for (started, request) in requests.enumerated() {
-                if started >= Self.partsAtOnceMax, let part = await group.next() { parts.append(part) }
-                group.addTask { await self.part(of: request.shard, request.call, as: request.caller) }
+            var started = 0
+            while true {
+                while started < min(requests.count, parts.count + Self.partsAtOnceMax) {
+                    let request = requests[started]
+                    group.addTask { await self.part(of: request.shard, request.call, as: request.caller) }
+                    started += 1
+                }
+                guard let part = await group.next() else { break }
+                parts.append(part)
+                if isEnough(part) { break }
             }
-            for await part in group { parts.append(part) }
+            group.cancelAll()
             return parts.sorted { $0.shard < $1.shard }
         }
     }
@@ -157,8 +181,37 @@ extension MemoryOperations {
 }
 
 extension Caller {
+    /// Applies the option `partial` of a read whose answer can name missing shards.
+    /// - Parameter partial: True lets the read do without any shard, and false without none. With nil, it may do without
+    ///   those that only hold what its namespace inherits.
+    public mutating func allowMissingShards(partial: Bool?) {
+        acceptsPartial = partial == true
+        missingShards = partial == false ? nil : MissingShards()
+    }
+
     func owners(within reach: ShardReach, in map: FleetMap) -> [String] {
         confinedShard.map { [$0] } ?? reach.limited(to: readableNamespaces).owners(in: map)
+    }
+
+    /// Lets a read do without the shards that it reaches only through the ancestors of its namespace, `global` or the
+    /// key's inbox. Those are usually on the root, without which every other shard must still serve its namespaces.
+    func requiring(_ namespace: String?, orBelow: Bool) -> Caller {
+        var caller = self
+        caller.requiredReach =
+            namespace == nil
+            ? ShardReach(permit.flatMap { NamespaceSet(.read, by: $0.key.grants) })
+            : ShardReach(namespace, orBelow: orBelow)
+        return caller
+    }
+
+    /// The owners of `requiredReach`, or nil if a read needs every shard that it asks.
+    fileprivate func requiredShards(in map: FleetMap) -> Set<String>? {
+        guard let shards = requiredReach.map({ owners(within: $0, in: map) }), !shards.isEmpty else { return nil }
+        return Set(shards)
+    }
+
+    fileprivate func canDoWithout(_ shard: String, _ required: Set<String>?) -> Bool {
+        missingShards != nil && (acceptsPartial || required?.contains(shard) == false)
     }
 
     fileprivate func expecting(epoch: UInt64) -> Caller {
@@ -181,12 +234,16 @@ extension OperationError {
         }
     }
 
-    fileprivate static func incomplete(_ missing: [(shard: String, reason: String)]) -> OperationError {
-        // What follows a semicolon is a remedy, and this message has its own.
-        let causes = missing.prefix(3).map { $0.reason.prefix { $0 != ";" } }.joined(separator: "; ")
+    fileprivate static func incomplete(
+        _ missing: [(shard: String, reason: String)], offersPartial: Bool
+    ) -> OperationError {
+        // What follows the last semicolon is a remedy, and this message has its own.
+        let causes = missing.prefix(3).map { $0.reason[..<($0.reason.lastIndex(of: ";") ?? $0.reason.endIndex)] }
+        let remedy =
+            offersPartial ? "set partial=true to accept an answer from the other shards" : "check 'mneme fleet status'"
         return .unavailable(
             "the answer needs \(missing.count == 1 ? "the shard" : "the shards") "
-                + "\(missing.map(\.shard).joined(separator: ", ")) (\(causes)); "
-                + "try again, or set partial=true to accept an answer from the other shards")
+                + "\(missing.map(\.shard).joined(separator: ", ")) (\(causes.joined(separator: "; "))); "
+                + "try again, or \(remedy)")
     }
 }

@@ -155,6 +155,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<[Memory]> {
         try Self.checkGathered(offset: range.lowerBound)
         let call = ProjectListCall(project: project, count: range.upperBound, filter: filter)
+        let caller = caller.requiring(project, orBelow: false)
         return try await merge(gather(call, within: ShardReach(project: project), caller)) { parts in
             Array(
                 parts.joined().sorted(by: ListOrder.priority.precedes).dropFirst(range.lowerBound).prefix(range.count))

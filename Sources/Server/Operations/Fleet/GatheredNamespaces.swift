@@ -102,14 +102,17 @@ struct ChangeSummaryCall: ShardCall {
 extension MemoryOperations {
     /// Summarizes the changes in a fleet, as `changed(after:_:)` does in one cluster. A shard that does not answer keeps
     /// its position, so its changes are reported later.
-    /// - Parameter positions: The `last` of the previous result. Nil starts from the current positions.
+    /// - Parameter positions: The `last` of the previous result. Nil starts from the current positions of all shards.
+    /// - Parameter reach: The namespaces of interest. The summary may include others.
     public func changed(
-        afterEach positions: [String: Int64]?, _ caller: Caller
+        afterEach positions: [String: Int64]?, within reach: ShardReach, _ caller: Caller
     ) async throws(OperationError) -> (summary: ChangeSummary, last: [String: Int64]) {
         var caller = caller
-        (caller.acceptsPartial, caller.missingShards) = (true, MissingShards())
+        caller.allowMissingShards(partial: true)
         var (summary, last) = (ChangeSummary(last: 0), positions ?? [:])
-        let parts = try await gather(within: .subtree(nil), caller) { ChangeSummaryCall(after: positions?[$0]) }
+        let parts = try await gather(within: positions == nil ? .subtree(nil) : reach, caller) {
+            ChangeSummaryCall(after: positions?[$0])
+        }
         for part in parts {
             summary.memoryIDs.formUnion(part.reply.memoryIDs)
             summary.namespaces.formUnion(part.reply.namespaces)

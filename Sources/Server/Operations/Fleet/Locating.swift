@@ -5,7 +5,6 @@ struct LocateCall: ShardCall {
     static let name = "locate"
 
     var search: IDSearch
-    var timeoutMilliseconds: Int?
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> IDMatches {
         try await operations.barrier(caller.consistency, caller)
@@ -28,6 +27,18 @@ private struct Survey {
     /// Whether no further answer is needed. Ids that people chose can be on two shards, so all are asked for those.
     var isSettled: Bool { !search.allowsPrefix && holderOfAll != nil }
 
+    var isForDistinctPrefix: Bool { search.allowsPrefix && search.ids[0].count >= Self.distinctPrefixLength }
+    var hasMatch: Bool { answers.values.contains { !$0.present.isEmpty } }
+
+    /// - Returns: Whether the survey is now settled.
+    mutating func add(_ part: ShardPart<Result<IDMatches, OperationError>>) -> Bool {
+        switch part.reply {
+        case .success(let matches): (answers[part.shard], failures[part.shard]) = (matches, nil)
+        case .failure(let error): failures[part.shard] = error
+        }
+        return isSettled
+    }
+
     private var holderOfAll: String? { shards { Set(search.ids).isSubset(of: $0.present) }.first }
 
     private func shards(where isIncluded: (IDMatches) -> Bool) -> [String] {
@@ -35,7 +46,8 @@ private struct Survey {
     }
 
     /// Returns the shards that the request involves. None means that every shard in reach has denied the ids.
-    func holders() throws(OperationError) -> [String] {
+    /// - Parameter followsTraces: Whether a shard that once had an id should answer if none has it now.
+    func holders(followsTraces: Bool) throws(OperationError) -> [String] {
         if let holderOfAll, shards(where: { !Set(search.ids).isDisjoint(with: $0.present) }).count == 1 {
             return [holderOfAll]
         }
@@ -46,7 +58,7 @@ private struct Survey {
         let known = Set(answers.values.flatMap { $0.present + $0.former })
         if search.allowsPrefix, let prefix = wanted.first, !known.contains(prefix) {
             guard known.count <= 1 else { throw MemoryOperations.ambiguous(prefix, known.sorted(), at: nil) }
-            if prefix.count < Self.distinctPrefixLength { try requireAllAnswers() }
+            if !isForDistinctPrefix { try requireAllAnswers() }
             if !known.isEmpty { wanted = known }
         }
         let holders = shards { !wanted.isDisjoint(with: $0.present) }
@@ -58,7 +70,8 @@ private struct Survey {
         }
         if wanted.isSubset(of: answers.values.flatMap(\.present)) { return holders }
         try requireAllAnswers()
-        return holders.isEmpty ? Array(shards { !wanted.isDisjoint(with: $0.former) }.prefix(1)) : holders
+        guard holders.isEmpty, followsTraces else { return holders }
+        return Array(shards { !wanted.isDisjoint(with: $0.former) }.prefix(1))
     }
 
     private func requireAllAnswers() throws(OperationError) {
@@ -67,7 +80,6 @@ private struct Survey {
 }
 
 extension MemoryOperations {
-    private static let concurrentLookupsMax = 16
     /// How long the shard that made an id is asked alone, and how long a search then waits for each shard.
     private static let hintMilliseconds = 500
     private static let lookupMilliseconds = 3_000
@@ -83,7 +95,7 @@ extension MemoryOperations {
         // The operation itself refuses a caller that may read nothing.
         guard let fleet = service.fleet(), caller.permissions.contains(.read) else { return }
         let map = newestMap(of: fleet)
-        var shards = Set(try await holders(of: search(), fleet, map, caller))
+        var shards = Set(try await holders(of: search(), followsTraces: namespace == nil, fleet, map, caller))
         if let namespace { shards.insert(map.owner(of: namespace)) }
         guard shards.count <= 1 else {
             try await barrier(caller.consistency, caller)
@@ -95,7 +107,7 @@ extension MemoryOperations {
     }
 
     private func holders(
-        of search: IDSearch, _ fleet: FleetState, _ map: FleetMap, _ caller: Caller
+        of search: IDSearch, followsTraces: Bool, _ fleet: FleetState, _ map: FleetMap, _ caller: Caller
     ) async throws(OperationError) -> [String] {
         if search.ids.isEmpty { return [] }
         if caller.confinedShard != nil { return [fleet.shardName] }
@@ -118,37 +130,27 @@ extension MemoryOperations {
         {
             await ask([hinted], for: &survey, within: Self.hintMilliseconds, caller)
         }
-        if !survey.isSettled {
-            await ask(reach.filter { survey.answers[$0] == nil }, for: &survey, within: Self.lookupMilliseconds, caller)
+        if survey.isForDistinctPrefix {
+            var impatient = caller
+            impatient.skipsDownShards = true
+            await ask(reach, for: &survey, within: Self.lookupMilliseconds, impatient)
+        }
+        if !survey.isForDistinctPrefix || !survey.hasMatch {
+            await ask(reach, for: &survey, within: Self.lookupMilliseconds, caller)
         }
         // The shards in reach follow from the map, so an answer that brought a newer one may have changed them.
         if !survey.isSettled, fleetMap()?.version != map.version { throw OperationError(.moving) }
-        return try survey.holders()
+        return try survey.holders(followsTraces: followsTraces)
     }
 
-    /// Adds the answers of shards to the survey, until it is settled.
+    /// Adds the answers of shards that have not given one to the survey, until it is settled.
     private func ask(_ shards: [String], for survey: inout Survey, within milliseconds: Int, _ caller: Caller) async {
-        let call = LocateCall(search: survey.search, timeoutMilliseconds: milliseconds)
+        guard !survey.isSettled else { return }
+        let call = LocateCall(search: survey.search)
+        let calls = Dictionary(uniqueKeysWithValues: shards.filter { survey.answers[$0] == nil }.map { ($0, call) })
         var limited = caller
         limited.waitMillisecondsMax = min(caller.waitMillisecondsMax, milliseconds)
-        let asker = limited
-        await withTaskGroup(of: ShardPart<Result<IDMatches, OperationError>>.self) { group in
-            var (waiting, running) = (shards[...], 0)
-            while !survey.isSettled {
-                while running < Self.concurrentLookupsMax, let shard = waiting.popFirst() {
-                    running += 1
-                    group.addTask { await self.part(of: shard, call, as: asker) }
-                }
-                guard let part = await group.next() else { break }
-                let (shard, result) = (part.shard, part.reply)
-                running -= 1
-                switch result {
-                case .success(let matches): (survey.answers[shard], survey.failures[shard]) = (matches, nil)
-                case .failure(let error): survey.failures[shard] = error
-                }
-            }
-            group.cancelAll()
-        }
+        _ = await ask(each: calls, as: { [limited] _ in limited }, until: { survey.add($0) })
     }
 }
 

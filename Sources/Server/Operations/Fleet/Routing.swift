@@ -93,6 +93,13 @@ extension MemoryOperations {
         caller.milliseconds(atMost: min(options.writeTimeoutMilliseconds, caller.waitMillisecondsMax))
     }
 
+    /// How long a read waits for a shard whose nodes are all down: as long as one cluster waits for a leader.
+    private func downMillisecondsMax(_ caller: Caller) -> Int {
+        let wait = min(options.readTimeoutMilliseconds, stepMilliseconds(caller))
+        // A node without a leader counts as down, but still answers a stale read.
+        return caller.skipsDownShards ? min(wait, caller.consistency.isStale ? 500 : 0) : wait
+    }
+
     private func requireConfinedShard(_ caller: Caller) throws(OperationError) {
         guard let shard = caller.confinedShard, let fleet = service.fleet(), shard != fleet.shardName else { return }
         guard fleet.shard(named: shard) != nil else {
@@ -127,7 +134,7 @@ extension MemoryOperations {
         var forwarded = request()
         // The owner may wait once for a read barrier and once for its log.
         forwarded.timeoutMilliseconds = 2 * stepMilliseconds(caller) + 1_000 * (1 + (error.ownerSeconds ?? 0))
-        forwarded.isPrompt = error.ownerSeconds ?? 0 == 0
+        forwarded.isPrompt = true
         return try await forward(forwarded, to: owner, caller)
     }
 
@@ -168,6 +175,7 @@ extension MemoryOperations {
         }
         var request = try sealed(request, for: shard, as: caller, fleet)
         request.client = caller.client
+        if request.isPrompt { request.downMillisecondsMax = downMillisecondsMax(caller) }
         return try await transmit(request, to: name, at: addresses)
     }
 

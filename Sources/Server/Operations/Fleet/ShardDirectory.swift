@@ -16,10 +16,19 @@ extension MemoryOperations {
     public func shards(
         within pattern: String?, _ caller: Caller
     ) async throws(OperationError) -> [(name: String, epoch: UInt64)] {
+        try caller.authorize(.read)
         let prefix = pattern?.nonEmpty.flatMap { $0 == Grant.everywhere ? nil : Grant(.read, in: $0).root }
         try check(prefix.flatMap(Validation.namespace), of: "namespace")
         guard isInFleet else { return [] }
         return try await gather(EpochCall(), within: .subtree(prefix), caller).map { ($0.shard, $0.reply) }
+    }
+
+    /// Returns all shards as this node knows them, or none outside a fleet. One that owns nothing still has an audit
+    /// log, erasures and retention limits.
+    public func allShards() -> [(name: String, epoch: UInt64)] {
+        guard let fleet = service.fleet() else { return [] }
+        let map = newestMap(of: fleet)
+        return fleet.shards.map(\.name).sorted().map { ($0, map.epoch(of: $0)) }
     }
 
     /// Returns the owner of each namespace by this node's map, and nil for those that the caller may not read.

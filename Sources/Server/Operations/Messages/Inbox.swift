@@ -83,7 +83,8 @@ extension MemoryOperations {
         }
     }
 
-    /// Returns a new session ID with the standards and memories that an agent should read first.
+    /// Returns a new session ID with the standards and memories that an agent should read first. In a fleet, inherited
+    /// standards are left out and reported if their shard does not answer.
     public func startSession(
         namespace: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<SessionStart> {
@@ -92,6 +93,7 @@ extension MemoryOperations {
         list.onlyInbox = caller.ownInbox(naming: namespace) ?? ""
         let id = freshID()
         let isGathered = isInFleet
+        let caller = isGathered ? caller.requiring(namespace, orBelow: false) : caller
         var start = try await standardsQuery("session", caller) { [list] (reader, now) throws(StoreError) in
             var shown = Set<String>()
             let standards = try reader.standards(along: reader.standardChain(of: namespace ?? "*"))
@@ -114,7 +116,7 @@ extension MemoryOperations {
     public func standards(afterRecallIn namespace: String?, _ caller: Caller) async throws(OperationError) -> [Memory] {
         var caller = caller
         if isInFleet {
-            (caller.acceptsPartial, caller.waitMillisecondsMax) = (true, min(caller.waitMillisecondsMax, 1_000))
+            (caller.acceptsPartial, caller.waitMillisecondsMax) = (true, min(caller.waitMillisecondsMax, 3_000))
         } else {
             // A node's state only moves forward, so it is at least as fresh as it was for the recall.
             caller.consistency = .stale(ageMillisecondsMax: nil)

@@ -91,10 +91,10 @@ export async function* stream(path, query, signal, silenceMillisecondsMax) {
 
 export const memoryPath = (id, api = 'v1') => `/api/${api}/memories/${encodeURIComponent(id)}`;
 
-/** A memory with its `links`, and the `version` that a write names to say which state it has seen. */
+/** A memory with its `links`, the `version` that a write names to say which state it has seen, and its `shard`. */
 export async function memory(id, signal) {
-  const { body, version } = await exchange('GET', memoryPath(id), { signal });
-  return { ...body.memory, links: body.links, version };
+  const { body, version, shard } = await exchange('GET', memoryPath(id), { signal });
+  return { ...body.memory, links: body.links, version, shard };
 }
 
 /** For what is shown beside something else: resolves to null if it is gone or the key may not see it. */

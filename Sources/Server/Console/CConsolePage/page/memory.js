@@ -61,7 +61,9 @@ function changes(memory, signal) {
   const element = h('div');
   const line = (change) => h('li', {}, h('span.note', {}, change.kind),
     h('span', {}, agent(change.agent_id) ?? 'no name'), h('span.note', {}, ago(change.at)));
-  optional(get('/api/v2/audit', { id: memory.id, limit: changesShown }, signal)).then(
+  // Each shard of a fleet has its own audit log.
+  const headers = memory.shard ? { 'X-Mneme-Shard': memory.shard } : {};
+  optional(get('/api/v2/audit', { id: memory.id, limit: changesShown }, signal, headers)).then(
     (page) => page?.count && fill(element, part('Last changes', h('ul.lines', {}, page.changes.map(line)))),
     (error) => fill(element, part('Last changes', problem(error))));
   return element;
