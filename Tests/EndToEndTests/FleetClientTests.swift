@@ -7,9 +7,13 @@ import Testing
 @Suite struct FleetClientTests {
     @Test func `import, export, forget, the archive, the audit and erasure cover all shards`() async throws {
         try await ProcessFixture.run { fixture in
-            for node in 1...2 { try await fixture.startNode(node) }
+            let root = try await fixture.startNode(1)
+            try await fixture.startNode(2)
             let at = "--endpoints \(fixture.http(1))"
             try await fixture.expect(0, "fleet add s2 \(fixture.http(2)) \(at)")
+            try await fixture.expect(0, "retention --stream-changes 54321 \(at)")
+            let limits = try await fixture.client(2).document("GET", "/api/v2/retention")
+            #expect(limits["stream_changes"] == 54321, "a shard that owns nothing gets the limits too")
             try await fixture.expect(0, "fleet place far --shard s2 \(at)")
             let time = #""created_at":"2026-01-01T00:00:00Z""#
             let memories = ["near1", "far1", "far2", "near2"].map {
@@ -30,6 +34,14 @@ import Testing
             try await fixture.expect(0, "audit --limit 1 \(at)", says: "SHARD", "--before s1:")
             try await fixture.expect(0, "erase far1 --yes \(at)", says: "erased: far1", "of shard s2")
             try await fixture.expect(0, "archive purge \(at)", says: "purged 3")
+
+            let other = "--endpoints \(fixture.http(2))"
+            try await fixture.expect(0, "store -n far -T kept -c lantern \(other)")
+            root.child.send(SIGKILL)
+            _ = await root.ended()
+            for read in ["recall lantern", "search lantern", "list", "stats", "namespaces"] {
+                try await fixture.expect(0, "\(read) --partial \(other)", says: "far", "did not answer: s1")
+            }
         }
     }
 }

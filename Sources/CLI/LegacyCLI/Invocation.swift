@@ -38,6 +38,9 @@ struct Invocation: Sendable {
     func checkedTier() throws(ToolError) -> String { try MemoryInput.validTier(text("tier")) }
     var knownTier: String? { MemoryInput.knownTier(arguments["tier"]) }
 
+    /// The flag `--partial` as a query parameter.
+    var partial: (String, String?) { ("partial", flag("partial") ? "true" : nil) }
+
     var namedAgent: String? {
         [arguments["agent-id"], environment["AI_MEMORY_AGENT_ID"]].compactMap { $0 }.first { !$0.isEmpty }
     }

@@ -75,7 +75,7 @@ struct AuditCommand: AsyncParsableCommand {
     /// shard that has more, as in `s1:120,s2:`.
     private func fetch(_ cluster: MemoryClient, id: String?, before: String?, limit: Int) async throws -> JSONValue {
         let cursors = before?.split(separator: ",").map { $0.split(separator: ":", omittingEmptySubsequences: false) }
-        let parts = try await cluster.onEachShard { shard -> (shard: MemoryClient, cursor: String?, page: JSONValue) in
+        let parts = try await cluster.onAllShards { shard -> (shard: MemoryClient, cursor: String?, page: JSONValue) in
             guard let name = shard.options.shard else { return (shard, nil, try await page(shard, id, before, limit)) }
             guard cursors?.allSatisfy({ $0.count == 2 }) != false else {
                 throw ToolError("--before is not a cursor of this fleet; use the one that `mneme audit` printed")

@@ -112,7 +112,7 @@ struct RetentionSubcommand: AsyncParsableCommand {
         body["outcome_bytes"] = outcomeBytes.map(JSONValue.integer)
         body["stream_changes"] = streamChanges.map(JSONValue.integer)
         let isChange = body.count > 0
-        let shards = try await client.memoryClient().onEachShard { shard in
+        let shards = try await client.memoryClient().onAllShards { shard in
             let limits = try await shard.document(
                 isChange ? "PUT" : "GET", "/api/v2/retention", body: isChange ? body : nil)
             return (name: shard.options.shard, limits: limits)

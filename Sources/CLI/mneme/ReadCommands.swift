@@ -27,6 +27,7 @@ struct SearchCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Only memories visible to an agent in this namespace.") var asAgent: String?
     @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
     @OptionGroup var metadata: FilterArgument
+    @OptionGroup var fleet: PartialArgument
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
@@ -37,11 +38,14 @@ struct SearchCommand: AsyncParsableCommand {
             tag: tags, agentID: agentId, asAgent: asAgent)
         filter.reachesSubtree = subtree
         filter.metadata = metadata.filter
+        filter.acceptsPartial = fleet.partial
         let page = try await client.memoryClient().search(query, filter, consistency: read.consistency)
+        MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             var document = JSONObject()
             document["count"] = page.document["count"]
             document["hint"] = page.document["hint"]
+            document["missing_shards"] = page.document["missing_shards"]
             document["results"] = page.document["results"]
             print(document.text)
             return
@@ -84,6 +88,7 @@ struct RecallCommand: AsyncParsableCommand {
     @Flag(inversion: .prefixedNo, help: "Rerank the best candidates. (default: the node's setting)")
     var rerank: Bool?
     @OptionGroup var metadata: FilterArgument
+    @OptionGroup var fleet: PartialArgument
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
@@ -92,6 +97,7 @@ struct RecallCommand: AsyncParsableCommand {
         var filter = MemoryFilter(
             namespace: namespace, tier: tier, limit: limit, since: since, until: until, tag: tags, asAgent: asAgent)
         filter.metadata = metadata.filter
+        filter.acceptsPartial = fleet.partial
         var manner = RecallManner(
             ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
             quotes: snippet)
@@ -99,6 +105,7 @@ struct RecallCommand: AsyncParsableCommand {
         manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
         let page = try await client.memoryClient().recall(
             context, filter, budgetTokens: budgetTokens, manner: manner, consistency: read.consistency)
+        MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             print(page.document.text)
             return
@@ -130,6 +137,7 @@ struct ListCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Only memories written by this agent.") var agentId: String?
     @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
     @OptionGroup var metadata: FilterArgument
+    @OptionGroup var fleet: PartialArgument
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
@@ -139,7 +147,9 @@ struct ListCommand: AsyncParsableCommand {
             until: until, tag: tags, agentID: agentId)
         filter.reachesSubtree = subtree
         filter.metadata = metadata.filter
+        filter.acceptsPartial = fleet.partial
         let page = try await client.memoryClient().list(filter, consistency: read.consistency)
+        MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             print(page.document.text)
             return
@@ -163,8 +173,14 @@ struct FilterArgument: ParsableArguments {
     }
 }
 
+/// The flag `--partial`.
+struct PartialArgument: ParsableArguments {
+    @Flag(inversion: .prefixedNo, help: "In a fleet, leave out the shards that do not answer, or never do so.")
+    var partial: Bool?
+}
+
 extension MemoryPage {
     fileprivate func printHint() {
-        if let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
+        if missingShards.isEmpty, let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }
 }

@@ -26,6 +26,9 @@ public struct MemoryFilter: Hashable, Sendable {
     public var agentID: String?
     /// The viewing namespace. Only memories whose scope makes them visible from it are returned.
     public var asAgent: String?
+    /// In a fleet, whether to leave out the shards that do not answer instead of failing. With nil, only a recall in a
+    /// namespace does so, for the shards of its ancestors. `MemoryPage.missingShards` names them.
+    public var acceptsPartial: Bool?
     public init(
         namespace: String? = nil, tier: String? = nil, limit: Int? = nil, offset: Int? = nil, since: String? = nil,
         until: String? = nil, tag: String? = nil, agentID: String? = nil, asAgent: String? = nil
@@ -53,6 +56,7 @@ public struct MemoryFilter: Hashable, Sendable {
         query.add("filter", metadata?.text)
         query.add("agent_id", agentID)
         query.add("as_agent", asAgent)
+        query.add("partial", acceptsPartial?.description)
     }
 }
 
@@ -113,6 +117,8 @@ public struct MemoryPage: Hashable, Sendable {
     /// The position from which `MemoryClient.watch` returns the changes that this read did not see. Nil if the cluster
     /// cannot be watched yet.
     public var position: String?
+    /// The shards of a fleet that did not answer, and whose memories the page therefore lacks.
+    public var missingShards: [String] { document["missing_shards"]?.arrayValue?.compactMap(\.stringValue) ?? [] }
 }
 
 extension MemoryClient {

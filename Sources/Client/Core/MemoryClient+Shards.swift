@@ -16,20 +16,28 @@ extension MemoryClient {
     package nonisolated func onEachShard<Value>(
         within namespace: String? = nil, _ body: (MemoryClient) async throws -> Value
     ) async throws -> [Value] {
-        guard let before = try await shards(within: namespace) else { return [try await body(self)] }
+        guard let before = try await shards("namespace", namespace) else { return [try await body(self)] }
         var values: [Value] = []
         for shard in before { values.append(try await body(confined(to: shard["name"]?.stringValue))) }
-        guard try await shards(within: namespace) == before else {
+        guard try await shards("namespace", namespace) == before else {
             throw ClientError.invalidRequest(
                 "a subtree moved to another shard while this command ran, so its result is incomplete; run it again")
         }
         return values
     }
 
+    /// Runs `body` with a client of every shard, also of those that own nothing, or outside a fleet with this client.
+    package nonisolated func onAllShards<Value>(_ body: (MemoryClient) async throws -> Value) async throws -> [Value] {
+        guard let all = try await shards("all", "true") else { return [try await body(self)] }
+        var values: [Value] = []
+        for shard in all { values.append(try await body(confined(to: shard["name"]?.stringValue))) }
+        return values
+    }
+
     /// Returns nil outside a fleet, and if the node refuses. It then refuses a request for several shards itself.
-    private func shards(within namespace: String?) async throws(ClientError) -> [JSONValue]? {
+    private func shards(_ parameter: String, _ value: String?) async throws(ClientError) -> [JSONValue]? {
         var query = QueryString()
-        query.add("namespace", namespace)
+        query.add(parameter, value)
         let result = try await send(ClientRequest(method: "GET", target: "/api/v2/shards" + query.text))
         guard ![400, 401, 403, 404].contains(result.response.status) else { return nil }
         return try object(result)["shards"]?.arrayValue.flatMap { $0.isEmpty ? nil : $0 }

@@ -12,6 +12,13 @@ public enum MemoryOutput {
         Console.error("warning: \(similarCount) similar memories found in same namespace (potential contradictions)")
     }
 
+    /// Warns if the answer of a fleet lacks shards.
+    public static func warnOfMissingShards(in answer: JSONValue) {
+        let shards = answer.texts("missing_shards").joined(separator: ", ")
+        guard !shards.isEmpty else { return }
+        Console.error("warning: the result is incomplete, because these shards did not answer: \(shards)")
+    }
+
     /// Prints the result of `get`: the memory, then its links.
     public static func memory(_ memory: MemoryRecord, links: [JSONValue]) {
         Console.write(FieldOrderJSON.text(memory) + "\n")

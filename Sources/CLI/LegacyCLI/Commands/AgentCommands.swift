@@ -57,10 +57,10 @@ enum AgentCommands {
 
     private static let listPending = Subcommand(
         "list", "List actions, newest first",
-        [.option("status", help: "Only this status: pending, approved or rejected"), .limit(100)]
+        [.option("status", help: "Only this status: pending, approved or rejected"), .limit(100), .partial]
     ) { call in
         var rows = try await call.store().rows(
-            "/api/v1/pending", "pending", [("status", call["status"])], limit: call.count("limit"))
+            "/api/v1/pending", "pending", [("status", call["status"]), call.partial], limit: call.count("limit"))
         if call.host.isCalledAsAIMemory { rows = rows.map { $0.removing("replaces") } }
         let table = call.table(
             rows.map { $0.adding("title", .string(PendingText.subject(of: $0))) },

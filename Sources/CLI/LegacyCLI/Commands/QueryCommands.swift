@@ -55,7 +55,7 @@ enum QueryCommands {
             "recall",
             request.adding("context_tokens", .strings(recent)).adding("format", "json").adding("full_content", true)
         )
-        .keeping("budget_tokens", "count", "memories", "mode", "tokens_used")
+        .keeping("budget_tokens", "count", "memories", "missing_shards", "mode", "tokens_used")
     }
 
     static let search = Subcommand(
@@ -93,8 +93,8 @@ enum QueryCommands {
         ]
     }
 
-    static let stats = Subcommand("stats", "Count memories by tier and namespace") { call in
-        let stats = try await call.store().get("/api/v1/stats")
+    static let stats = Subcommand("stats", "Count memories by tier and namespace", [.partial]) { call in
+        let stats = try await call.store().get("/api/v1/stats", [call.partial])
         guard !call.wantsJSON else {
             let lists = [("by_tier", "tier"), ("by_namespace", "namespace")].map { list, name in
                 "\"\(list)\":[" + stats.rows(list).map { $0.text(inOrder: [name]) }.joined(separator: ",") + "]"
@@ -102,7 +102,9 @@ enum QueryCommands {
             let numbers = ["total", "expiring_soon", "links_count", "db_size_bytes"].map {
                 "\"\($0)\":\(stats.integer($0))"
             }
-            return call.print("{" + ([numbers[0]] + lists + numbers.dropFirst()).joined(separator: ",") + "}")
+            var members: [String] = [numbers[0]] + lists + numbers.dropFirst()
+            if let missing = stats["missing_shards"] { members.append("\"missing_shards\":\(missing.text)") }
+            return call.print("{" + members.joined(separator: ",") + "}")
         }
         let lines = [
             "total memories: \(stats.integer("total"))", "expiring within 1h: \(stats.integer("expiring_soon"))",
@@ -118,8 +120,8 @@ enum QueryCommands {
         rows.map { "\n  \($0.string(name).escapedLine): \($0.integer("count"))" }.joined()
     }
 
-    static let namespaces = Subcommand("namespaces", "List namespaces, largest first") { call in
-        let found = try await call.store().get("/api/v1/namespaces")
+    static let namespaces = Subcommand("namespaces", "List namespaces, largest first", [.partial]) { call in
+        let found = try await call.store().get("/api/v1/namespaces", [call.partial])
         let rows = found.rows("namespaces")
         if rows.isEmpty, !call.wantsJSON { return Console.error("no namespaces") }
         call.report(

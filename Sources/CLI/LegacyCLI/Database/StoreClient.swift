@@ -201,7 +201,10 @@ struct StoreClient: Sendable {
         let response = try await response(to: request)
         let body: JSONValue?
         do { body = try JSONValue.parse(response.bodyBytes) } catch { body = nil }
-        if (200..<300).contains(response.status), let body { return body }
+        if (200..<300).contains(response.status), let body {
+            MemoryOutput.warnOfMissingShards(in: body)
+            return body
+        }
         var text = body?["error"]?.stringValue ?? "HTTP status \(response.status) \(response.bodyText.prefix(300))"
         if response.status == 401 { text += "; give the key with \(ClientOptions.keyVariable)" }
         throw Self.failure(response.status, text)

@@ -127,6 +127,7 @@ extension Parameter {
         "namespace", "n", help: "Namespace; by default the name of the git repository, else of the directory")
     static let tier = option("tier", "t", help: "Only this tier: short, mid or long")
     static let dryRun = flag("dry-run", help: "Show what would be done without changing anything")
+    static let partial = flag("partial", help: "In a fleet, leave out the shards that do not answer")
     static let trustSource = flag("trust-source", help: "Keep the original authors instead of recording this agent")
     static let offset = option("offset", nil, .unsigned, or: "0", help: "Number of results to skip")
 

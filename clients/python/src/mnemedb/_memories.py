@@ -1,5 +1,6 @@
 """Memories: short texts that are recalled by words and by meaning, and their history."""
 
+import logging
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -169,10 +170,14 @@ class Memories:
         budget_tokens: int | None = None,
         touch: bool = True,
         min_score: float | None = None,
+        partial: bool | None = None,
     ) -> Page[Memory]:
         """Returns the memories that best match a query, best first. `filter` tests their metadata.
 
         `min_score` omits memories with a lower `relevance`. 0.33 suits the default model.
+
+        In a fleet, shards that do not answer are left out and named in `missing_shards`: any with `partial=True`, none
+        with False, and by default those that hold only the ancestors of `namespace`.
         """
         if limit > _RECALL_LIMIT_MAX:
             raise ValueError(f"recall returns at most {_RECALL_LIMIT_MAX} memories; lower limit, or use list()")
@@ -181,11 +186,17 @@ class Memories:
             context=query, namespace=namespace, subtree=subtree or None, filter=filter, tags=text_list(tags),
             since=time_text(since), until=time_text(until), limit=limit, budget_tokens=budget_tokens, touch=touch,
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
+            partial=partial,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
         if min_score is not None and any("relevance" not in memory for memory in reply.body["memories"]):
             raise Error("the node is too old for min_score; upgrade it")
-        return Page(_found(reply, filter), reply.position, hint=reply.body.get("hint"))
+        page = Page(_found(reply, filter), reply.position, hint=reply.body.get("hint"))
+        page.missing_shards = reply.body.get("missing_shards", [])
+        if page.missing_shards and not partial:
+            shards = ", ".join(page.missing_shards)
+            logging.getLogger("mnemedb").warning("a recall lacks the shards that did not answer: %s", shards)
+        return page
 
     async def correct(
         self,
@@ -222,20 +233,29 @@ class Memories:
         until: Time | None = None,
         limit: int | None = None,
         cursor: str | None = None,
+        partial: bool = False,
     ) -> Page[Memory]:
-        """Lists memories by priority, then newest first. Without `limit` it lists all."""
+        """Lists memories by priority, then newest first. Without `limit` it lists all.
+
+        In a fleet, `partial` leaves out the shards that do not answer, and names them in `missing_shards`.
+        """
         page: Page[Memory] = Page(cursor=cursor)
         while limit is None or len(page) != limit:
             reply = await self._session.read(
                 "/api/v1/memories", namespace=namespace, subtree=subtree or None, filter=filter, tags=tag, tier=tier,
                 agent_id=agent_id, since=time_text(since), until=time_text(until), cursor=page.cursor or "",
                 limit=_LIST_LIMIT_MAX if limit is None else min(limit - len(page), _LIST_LIMIT_MAX),
+                partial=partial or None,
             )  # fmt: skip
             page += _found(reply, filter)
             page.position, page.hint = page.position or reply.position, reply.body.get("hint")
+            page.missing_shards = sorted({*page.missing_shards, *reply.body.get("missing_shards", ())})
             page.cursor = reply.body["next"]
             if not page.cursor:
                 break
+        if page.missing_shards:
+            # A watch from the position of a complete page would not report what another page lacks.
+            page.position = None
         return page
 
     async def update(

@@ -25,6 +25,8 @@ class Page(list[T]):
         """Continues the same read if `limit` cut it short."""
         self.hint = hint
         """Why results may be missing."""
+        self.missing_shards: list[str] = []
+        """The shards of a fleet that did not answer, and whose results are therefore left out."""
 
 
 def given(**fields: Any) -> dict[str, Any]:

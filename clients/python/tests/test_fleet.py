@@ -1,0 +1,34 @@
+"""A fleet whose root is down."""
+
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+from nodes import Node, free_ports, mneme
+
+import mnemedb
+
+
+def test_reads_name_the_missing_root(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    with ExitStack() as stack:
+        root, other = (Node(tmp_path / str(port), port) for port in free_ports(2))
+        stack.callback(root.kill)
+        stack.callback(other.kill)
+        mneme("fleet", "add", "s2", other.url, "--endpoints", root.url)
+        mneme("fleet", "place", "org/eu", "--shard", "s2", "--endpoints", root.url)
+        client = stack.enter_context(mnemedb.connect(other.url))
+        for namespace in ("org", "org/eu"):
+            client.remember("a lantern", namespace=namespace)
+        whole = client.recall("lantern", namespace="org/eu")
+        assert (len(whole), whole.missing_shards, caplog.text) == (2, [], "")
+
+        root.kill()
+        for page in (
+            client.recall("lantern", namespace="org/eu"),
+            client.recall("lantern", partial=True),
+            client.list(partial=True),
+        ):
+            assert ([memory.namespace for memory in page], page.missing_shards) == (["org/eu"], ["s1"])
+        assert caplog.text.count("did not answer: s1") == 1
+        with pytest.raises(mnemedb.Unavailable):
+            client.with_options(timeout=0.3).recall("lantern", namespace="org/eu", partial=False)
