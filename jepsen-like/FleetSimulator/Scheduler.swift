@@ -11,12 +11,15 @@ final class Scheduler: TaskExecutor {
         var sleepers: [(until: Int64, continuation: CheckedContinuation<Void, Never>)] = []
     }
 
+    /// The date at which virtual time begins.
+    static let startNanoseconds: Int64 = 1_767_323_045_000_000_000
+
     private let state: Mutex<State>
 
     init(seed: UInt64) { state = Mutex(State(random: SplitMix64(seed: seed))) }
 
     var milliseconds: Int64 { state.withLock { $0.milliseconds } }
-    var nanoseconds: Int64 { 1_767_323_045_000_000_000 + milliseconds * 1_000_000 }
+    var nanoseconds: Int64 { Self.startNanoseconds + milliseconds * 1_000_000 }
 
     func next() -> UInt64 { state.withLock { $0.random.next() } }
     func next(below bound: Int) -> Int { state.withLock { $0.random.next(below: bound) } }

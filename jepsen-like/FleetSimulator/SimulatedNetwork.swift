@@ -22,7 +22,10 @@ final class SimulatedNetwork: FleetTransport {
         let address = faults.scheduler.pick(addresses)
         guard let node = nodes.withLock({ $0[address] }), !faults.isStopped(node.shard), !faults.strikes() else {
             await faults.delay()
-            throw .notSent("connection refused")
+            guard faults.state.withLock({ $0.areSilent }) else { throw .notSent("connection refused") }
+            let deadline = faults.scheduler.milliseconds + Int64(min(max(request.timeoutMilliseconds, 500), 3_000))
+            while faults.scheduler.milliseconds < deadline, !Task.isCancelled { await faults.scheduler.wait(upTo: 20) }
+            throw .broken("timed out")
         }
         if faults.strikes() {
             // The request still arrives, after its sender has given up or sent it again.
@@ -53,9 +56,18 @@ extension MemoryAPI {
             method: method, path: parts[0], rawQuery: parts.dropFirst().first, headers: APIHeaders(headers), body: body)
         request.source = RequestSource(address: "127.0.0.1")
         let response = await respond(to: request)
-        precondition(response.stream == nil, "the responses of the simulated workload are too small to be streamed")
+        let body = Body(response.body)
+        do { try await response.stream?(BodyWriter { piece in body.bytes.withLock { $0 += piece } }) } catch {
+            fatalError("the response to \(method) \(target) broke off: \(error)")
+        }
         return ShardResponse(
             status: response.status, headers: response.headers.fields.map { ($0.name.lowercased(), $0.value) },
-            body: response.body)
+            body: body.bytes.withLock { $0 })
     }
+}
+
+private final class Body: Sendable {
+    let bytes: Mutex<[UInt8]>
+
+    init(_ first: [UInt8]) { bytes = Mutex(first) }
 }

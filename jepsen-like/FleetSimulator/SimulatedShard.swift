@@ -3,27 +3,6 @@ import Service
 import StateMachine
 import Synchronization
 
-/// What goes wrong in a simulated fleet at the moment.
-final class Faults: Sendable {
-    struct State {
-        /// The share of messages and proposals that are lost or very late.
-        var percent = 0
-        /// The shard that has no majority, and that no other shard can reach.
-        var stoppedShard: String?
-    }
-
-    let scheduler: Scheduler
-    let state = Mutex(State())
-
-    init(_ scheduler: Scheduler) { self.scheduler = scheduler }
-
-    func strikes() -> Bool { scheduler.chance(percent: state.withLock { $0.percent }) }
-    func isStopped(_ shard: String) -> Bool { state.withLock { $0.stoppedShard == shard } }
-
-    /// Waits for a message. A late one can outlast a whole move.
-    func delay() async { await scheduler.wait(upTo: strikes() ? scheduler.pick([50, 50, 300, 300, 2_500]) : 4) }
-}
-
 /// The log of one shard and the real stores of two nodes: the leader, and a follower that applies late.
 ///
 /// The log stands in for Raft, which has its own simulator. A proposal may be lost, or commit long after its sender has
@@ -56,9 +35,11 @@ final class SimulatedShard: Sendable {
 
     func commit(_ envelope: CommandEnvelope) -> Committed {
         let (command, index) = (CommandCodec.encode(envelope), lastIndex + 1)
+        let move = leader.store.fleet()?.move
         let outcome = apply(command, at: index, to: leader)
         state.withLock { $0.entries.append((command, outcome)) }
         didCommit()
+        if leader.store.fleet()?.move != move { faults.moveDidChangePhase() }
         do { return Committed(outcome: try OutcomeCodec.decode(outcome), index: index) } catch {
             fatalError("the outcome of entry \(index) of shard \(name) cannot be decoded: \(error)")
         }
@@ -74,6 +55,39 @@ final class SimulatedShard: Sendable {
                 state.followerCount += 1
             }
         }
+    }
+
+    /// Reads the leader's store without a delay.
+    func read<Value>(_ body: (StoreReader) throws(StoreError) -> Value) -> Value {
+        do { return try leader.store.read(body) } catch { fatalError("shard \(name) cannot be read: \(error)") }
+    }
+
+    /// Returns the leader's memories, including the hidden ones.
+    func memories() -> [Memory] {
+        read { reader throws(StoreError) in try reader.memories(afterRow: 0, limit: 1_000) }.map(\.memory)
+    }
+
+    /// Stands in for the sender of webhooks: records the waiting events as delivered, and returns them.
+    func deliverEvents(atNanoseconds now: Int64) -> [String] {
+        var events: [String] = []
+        let updates = read { reader throws(StoreError) in
+            let cursors = try reader.cursors()
+            var updates: [SubscriberUpdate] = []
+            for hook in try reader.subscriptions(owner: nil) {
+                let page = try reader.changes(after: cursors[hook.id] ?? 0, limit: 1_000, onlyAnnounced: true)
+                let wanted = page.changes.filter {
+                    hook.wants(Subscription.storeEvent, namespace: $0.other ?? "", agent: $0.agentID)
+                }
+                events += wanted.map { "\(hook.id) hears of \($0.id) at \($0.atNanoseconds)" }
+                guard !wanted.isEmpty else { continue }
+                updates.append(SubscriberUpdate(id: hook.id, cursor: page.end, deliveredCount: Int64(wanted.count)))
+            }
+            return updates
+        }
+        guard !updates.isEmpty else { return [] }
+        let progress = RecordProgressCommand(subscribers: updates, at: Timestamp.text(nanoseconds: now))
+        _ = commit(CommandEnvelope(timeNanoseconds: now, command: .recordProgress(progress)))
+        return events
     }
 
     private func apply(_ command: [UInt8], at index: UInt64, to node: FuzzStore) -> [UInt8] {
@@ -93,12 +107,22 @@ struct SimulatedNode: MemoryService {
 
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
         try requireMajority()
-        guard !faults.strikes() else {
-            if faults.scheduler.chance(percent: 70) { faults.scheduler.spawn { _ = await commit(envelope) } }
-            await faults.delay()
-            throw .outcomeUnknown(reason: "the leader has changed")
+        let commitLate: Faults.Action = { _ = await commit(envelope) }
+        let isStalled = envelope.isStepOrPage && !envelope.isForAbort && faults.state.withLock { $0.stallsMoves }
+        if isStalled || (envelope.isStepOrPage && faults.strikesMove()) {
+            for _ in 0..<3 { faults.postpone(commitLate) }
+            if !isStalled, faults.scheduler.chance(percent: 60) { return await commit(envelope) }
+        } else if faults.strikes() {
+            switch faults.scheduler.next(below: 3) {
+            case 0: faults.scheduler.spawn(commitLate)
+            case 1: faults.postpone(commitLate)
+            default: break
+            }
+        } else {
+            return await commit(envelope)
         }
-        return await commit(envelope)
+        await faults.delay()
+        throw .outcomeUnknown(reason: "the leader has changed")
     }
 
     private func commit(_ envelope: CommandEnvelope) async -> Committed {
@@ -139,4 +163,22 @@ struct SimulatedNode: MemoryService {
     func enqueueTouch(ids: [String], by recaller: RecallCaller) {}
     func status() async -> NodeStatus { await local.status() }
     func metricsText() async -> String { "" }
+}
+
+extension CommandEnvelope {
+    /// Whether a driver of a move has sent this. Several drivers may send the same one.
+    fileprivate var isStepOrPage: Bool {
+        switch command {
+        case .fleet(.moveStep), .fleet(.movePage): true
+        default: false
+        }
+    }
+
+    fileprivate var isForAbort: Bool {
+        guard case .fleet(.moveStep(let command)) = command else { return false }
+        switch command.step {
+        case .join, .abort: return true
+        default: return false
+        }
+    }
 }

@@ -210,8 +210,8 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(number: 151, name: "activatesBeforeRelease", fault: "a sealed target serves the subtree at once"),
         StoreMutant(number: 152, name: "releasesAfterAbort", fault: "a source releases a move that it has aborted"),
         StoreMutant(number: 153, name: "dropsSealedCopy", fault: "a sealed target gives up before its source has"),
-        StoreMutant(number: 154, name: "takesPagesAfterSeal", fault: "a sealed target takes pages"),
-        StoreMutant(number: 155, name: "ignoresPageCount", fault: "a target takes pages in any order"),
+        StoreMutant(number: 154, name: "takesPagesAfterSeal", fault: "a sealed target takes a late page"),
+        StoreMutant(number: 155, name: "ignoresPageCount", fault: "a target does not count its pages"),
         StoreMutant(number: 156, name: "revivesAbortedMove", fault: "a late join begins an aborted move again"),
         StoreMutant(number: 157, name: "leavesOutcomesBehind", fault: "kept outcomes do not move"),
         StoreMutant(number: 158, name: "keepsFrozenRefusal", fault: "a refusal during a move is kept for retries"),
@@ -219,6 +219,15 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(number: 160, name: "ignoresEpochs", fault: "a gathered read does not compare epochs"),
         StoreMutant(number: 161, name: "forwardsAllRights", fault: "a forwarded caller loses its grants"),
         StoreMutant(number: 162, name: "hidesDepartures", fault: "the feed omits memories that have moved away"),
+        StoreMutant(number: 163, name: "forgetsTable", fault: "explicit expiries do not move"),
+        StoreMutant(number: 164, name: "collectsStagedRows", fault: "a target garbage-collects its hidden copies"),
+        StoreMutant(
+            number: 165, name: "reportsDeparturesAsDeletions", fault: "watchers hear that moved memories were deleted"),
+        StoreMutant(number: 166, name: "leavesEventsBehind", fault: "a subscription moves before its events are sent"),
+        StoreMutant(number: 167, name: "hidesPendingShards", fault: "a revocation is 200 although a shard lacks it"),
+        StoreMutant(number: 168, name: "trustsIndex", fault: "a recall that the index has narrowed ignores the grants"),
+        StoreMutant(number: 169, name: "locatesOnAllShards", fault: "a request by id waits for every shard"),
+        StoreMutant(number: 170, name: "keepsAbortedCopy", fault: "a target keeps the memories of an aborted move"),
     ]
 }
 
@@ -301,7 +310,7 @@ extension StoreMutant {
     static var releasesAfterAbort: Bool { chosen == 152 }
     public static var dropsSealedCopy: Bool { chosen == 153 }
     static var takesPagesAfterSeal: Bool { chosen == 154 }
-    static var ignoresPageCount: Bool { chosen == 155 }
+    public static var ignoresPageCount: Bool { chosen == 155 }
     static var revivesAbortedMove: Bool { chosen == 156 }
     static var leavesOutcomesBehind: Bool { chosen == 157 }
     static var keepsFrozenRefusal: Bool { chosen == 158 }
@@ -309,4 +318,12 @@ extension StoreMutant {
     public static var ignoresEpochs: Bool { chosen == 160 }
     public static var forwardsAllRights: Bool { chosen == 161 }
     static var hidesDepartures: Bool { chosen == 162 }
+    static var forgetsTable: Bool { chosen == 163 }
+    static var collectsStagedRows: Bool { chosen == 164 }
+    static var reportsDeparturesAsDeletions: Bool { chosen == 165 }
+    static var leavesEventsBehind: Bool { chosen == 166 }
+    public static var hidesPendingShards: Bool { chosen == 167 }
+    public static var trustsIndex: Bool { chosen == 168 }
+    public static var locatesOnAllShards: Bool { chosen == 169 }
+    static var keepsAbortedCopy: Bool { chosen == 170 }
 }
