@@ -7,10 +7,12 @@ import Testing
 
 /// Permissions are enforced by the router, and again by the operations behind it.
 struct AccessTests {
+    /// Returns the form of the route's request that needs the fewest permissions.
     private static func request(_ route: Route) -> APIRequest {
         APIRequest(
             method: route.method,
-            path: route.pattern.split(separator: "/").map { $0.hasPrefix("{") ? "/1" : "/\($0)" }.joined())
+            path: route.pattern.split(separator: "/").map { $0.hasPrefix("{") ? "/1" : "/\($0)" }.joined(),
+            rawQuery: route.pattern == "/api/v2/shards" ? "all=true" : nil)
     }
 
     @Test func `each route requires exactly the permission that it declares`() async throws {
