@@ -28,6 +28,8 @@ final class LocalService: MemoryService {
         var submitted: [CommandEnvelope] = []
         var afterBarrier: (@Sendable () async -> Void)?
     }
+    /// If set, the state of an entry whose rows are not readable yet.
+    let publishedFleet = Mutex<FleetState?>(nil)
     let store: MemoryStore
     private let directory: String
     private let identity: UInt64
@@ -64,7 +66,7 @@ final class LocalService: MemoryService {
     func clusterIdentity() -> UInt64 { identity }
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }
     func keyRing() -> KeyRing { store.keyRing() }
-    func fleet() -> FleetState? { store.fleet() }
+    func fleet() -> FleetState? { publishedFleet.withLock { $0 } ?? store.fleet() }
     func sites() -> Sites { store.sites() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 

@@ -1,4 +1,5 @@
 import JSON
+import StateMachine
 import Testing
 
 @testable import API
@@ -45,6 +46,21 @@ struct LocatingTests {
         // The source has released the subtree, and the target does not show its rows yet.
         try await fleet.place("eu", on: "s3", telling: ["s2"])
         for line in lines { await node.with("x-max-wait-ms", "30").expect(503, line, by: nil) }
+    }
+
+    @Test(arguments: ["GET", "DELETE"])
+    func `an id is not 404 while the source commits its release`(method: String) async throws {
+        let id = await node.store(in: "eu", by: nil)
+        let source = fleet["s2"].service
+        var released = try #require(source.fleet())
+        released.map = released.map.moving(try .init(pattern: "eu"), to: "s3", move: released.map.version + 1)
+        // This hides the rows, as a release does.
+        let release = AdoptSettingsCommand(map: released.map, isRestored: true)
+        source.publishedFleet.withLock { [released] in $0 = released }
+        source.interpose { [fleet] in
+            await #expect(throws: Never.self) { try await fleet.apply(.fleet(.adopt(release)), on: "s2") }
+        }
+        await fleet.node("s2").with("x-max-wait-ms", "30").expect(503, "\(method) memories/\(id)", by: nil)
     }
 
     @Test func `a prefix is compared with the ids of all shards`() async throws {
