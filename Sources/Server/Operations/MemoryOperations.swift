@@ -119,6 +119,8 @@ public final class MemoryOperations: Sendable {
         let epoch = caller.expectedEpoch
         let stamping: Read<Stamped<Value>?> = { (reader) throws(StoreError) in
             guard epoch == nil || epoch == reader.fleet?.epoch else { return nil }
+            // An epoch is published before its rows are readable, so a snapshot can be older than the routing.
+            if let routed = caller.routedEpoch, reader.fleet?.epoch ?? routed < routed { return nil }
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
             stamp.position = cluster.map {

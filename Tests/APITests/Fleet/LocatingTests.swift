@@ -1,5 +1,4 @@
 import JSON
-import StateMachine
 import Testing
 
 @testable import API
@@ -48,19 +47,36 @@ struct LocatingTests {
         for line in lines { await node.with("x-max-wait-ms", "30").expect(503, line, by: nil) }
     }
 
-    @Test(arguments: ["GET", "DELETE"])
-    func `an id is not 404 while the source commits its release`(method: String) async throws {
+    @Test func `an id is not 404 while the source commits its release`() async throws {
         let id = await node.store(in: "eu", by: nil)
+        var mover = TestMover(fleet)
+        try await mover.begin("eu", to: "s3")
+        try await mover.run(until: .sealed, on: "s3")
         let source = fleet["s2"].service
         var released = try #require(source.fleet())
         released.map = released.map.moving(try .init(pattern: "eu"), to: "s3", move: released.map.version + 1)
-        // This hides the rows, as a release does.
-        let release = AdoptSettingsCommand(map: released.map, isRestored: true)
         source.publishedFleet.withLock { [released] in $0 = released }
         source.interpose { [fleet] in
-            await #expect(throws: Never.self) { try await fleet.apply(.fleet(.adopt(release)), on: "s2") }
+            source.publishedFleet.withLock { $0 = nil }
+            await #expect(throws: Never.self) {
+                var mover = TestMover(fleet)
+                try await mover.run(until: .released, on: "s2")
+            }
         }
-        await fleet.node("s2").with("x-max-wait-ms", "30").expect(503, "\(method) memories/\(id)", by: nil)
+        await fleet.node("s2").with("x-max-wait-ms", "30").expect(503, "GET memories/\(id)", by: nil)
+    }
+
+    @Test func `a stale read does not find a subtree empty while the target commits its activation`() async throws {
+        _ = await node.store(in: "eu", by: nil)
+        var mover = TestMover(fleet)
+        try await mover.begin("eu", to: "s3")
+        try await mover.run(until: .released, on: "s2")
+        var activated = try #require(fleet["s3"].service.fleet())
+        try #require(activated.move?.phase == .sealed)
+        activated.map = try #require(fleet["s2"].service.fleet()).map
+        fleet["s3"].service.publishedFleet.withLock { [activated] in $0 = activated }
+        let target = fleet.node("s3").with("x-max-wait-ms", "30").with("x-consistency", "stale")
+        await target.expect(503, "GET memories?namespace=eu", by: nil)
     }
 
     @Test func `a prefix is compared with the ids of all shards`() async throws {

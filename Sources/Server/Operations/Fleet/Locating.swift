@@ -118,8 +118,6 @@ extension MemoryOperations {
         let found = try await read("locate", caller, isBrief: isBrief) { [local] (reader) throws(StoreError) in
             try reader.matches(of: local, idempotencyKey: nil, caller: nil)
         }.value
-        // A new epoch is published before its rows are readable, so this snapshot may still show rows that have left.
-        guard found.epoch == fleet.epoch else { throw OperationError(.moving) }
         // The node that forwarded a prefix has compared it with the ids of the other shards.
         if Set(found.present).count >= Set(search.ids).count { return [fleet.shardName] }
 
