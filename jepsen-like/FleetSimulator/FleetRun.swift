@@ -108,7 +108,7 @@ public actor FleetRun {
         return options
     }
 
-    /// Returns a shared index that names a random namespace, whatever it holds and whoever may read it. Some nodes
+    /// Returns a fake shared index that answers with a random namespace, ignoring contents and grants. Some nodes
     /// never reach it.
     private static func arbitraryIndex(on scheduler: Scheduler) -> SharedIndexClient {
         let isDown = scheduler.chance(percent: 25)

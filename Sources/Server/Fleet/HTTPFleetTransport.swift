@@ -82,7 +82,7 @@ public final class HTTPFleetTransport: FleetTransport {
         }
     }
 
-    /// Asks a node whether it is ready. One that refuses connections does not count as down, because it delays nobody.
+    /// Runs a readiness check. A refused connection does not mark the node as down, because it fails at once.
     private func probe(_ address: String) {
         health.check(address) { [self] timeout in
             let request = ShardRequest(method: "GET", target: "/readyz", headers: [], body: [], isRepeatable: true)
