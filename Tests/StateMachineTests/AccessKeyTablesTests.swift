@@ -17,12 +17,12 @@ import Testing
         try test.raise(to: level)
         try test.apply(.key(.create(key, isGradual: false)))
         try test.reopen()
-        #expect(try test.read { $0.segmenter == nil && $0.hasKeys })
+        #expect(try test.read { $0.segmenter == nil && $0.database.has(.accessKeys) })
         for _ in 0..<100 where test.store.isMigrating() {
             try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500)))
         }
         try test.reopen()
-        #expect(try test.read { $0.segmenter != nil && $0.hasKeys })
+        #expect(try test.read { $0.segmenter != nil && $0.database.has(.accessKeys) })
         #expect(test.store.keyRing().keys == [key] && test.store.featureLevel() == level)
         #expect(try test.apply(.store(storing("a"))) == .refused(.notAdmitted, detail: ""))
     }

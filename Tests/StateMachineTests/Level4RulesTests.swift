@@ -24,7 +24,7 @@ import Testing
         #expect(try test.read { $0.segmenter == nil })
         while try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500))) != .counted(0) {}
         try test.reopen()
-        #expect(try test.read { $0.segmenter != nil && $0.hasRules })
+        #expect(try test.read { $0.segmenter != nil && $0.database.has(.policyEnforcement) })
     }
 
     @Test(arguments: [false, true])

@@ -90,18 +90,20 @@ final class ApplyContext {
         subscriptionsCount = try database.integer("SELECT count(*) FROM subscriptions")
         deliveriesCount = try database.integer("SELECT count(*) FROM deliveries")
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
-        if meta.hasKeys { keys = try KeyRing(database, index: index) }
+        if meta.has(.accessKeys) { keys = try KeyRing(database, index: index) }
         models = try ModelState(database)
         versionOffset = try database.versionOffset()
         sites = try Sites(database)
         savedFleet = try SavedFleet(database)
         subtreeRules = try SubtreeRules(database)
-        if meta.hasLevel8Rules { mayHaveClaims = try database.integer("SELECT count(*) FROM title_claims") > 0 }
+        if meta.has(.mergeAndAuthFixes) {
+            mayHaveClaims = try database.integer("SELECT count(*) FROM title_claims") > 0
+        }
         try loadChangeStreamState()
     }
 
-    private func loadChangeStreamState() throws(StoreError) {
-        guard meta.hasChangeStream else { return }
+    func loadChangeStreamState() throws(StoreError) {
+        guard meta.has(.changeStream) else { return }
         let counters = try ChangeCounters(database)
         changeCounters = counters
         retention = try RetentionState(database)
@@ -110,20 +112,6 @@ final class ApplyContext {
         agreedTime = try Self.readAgreedTime(database)
         nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
         try findTextIndexes()
-    }
-
-    /// Migrates the schema. This runs in the entry that raises the feature level, so every replica migrates between the
-    /// same two commands.
-    private func migrate(toLevel level: UInt16) throws(StoreError) {
-        let wanted = Migration.schemaVersion(featureLevel: level)
-        guard wanted > meta.schemaVersion else { return }
-        try Migration.run(to: wanted, from: meta.schemaVersion, in: database)
-        let getsChanges = !meta.hasChangeStream && wanted >= Schema.changesVersion
-        meta.schemaVersion = wanted
-        if getsChanges { try normalizeAuxiliaryTables() }
-        digest.migrated(to: wanted)
-        try loadChangeStreamState()
-        if getsChanges { try beginRowMigration() }
     }
 
     /// Applies one entry. If this throws, the caller must roll back the whole transaction and discard this context.
@@ -149,14 +137,6 @@ final class ApplyContext {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             configuration = try save(configuration: entry.command)
             try migrate(toLevel: level)
-            if level >= FeatureLevel.policyEnforcement, !meta.hasLevel4Rules { try addLevel4Tables() }
-            if level >= FeatureLevel.accessKeys, !meta.hasKeys { try addKeyTables() }
-            if level >= FeatureLevel.embeddingModels, !meta.hasModels { try addModelTables() }
-            if level >= FeatureLevel.mergeAndAuthFixes, !meta.hasLevel8Rules { try addLevel8Tables() }
-            if level >= FeatureLevel.history, !meta.hasLevel9Rules { try addLevel9Tables() }
-            if level >= FeatureLevel.records, !meta.hasLevel10Rules { try addLevel10Tables() }
-            if level >= FeatureLevel.externalVectors, !meta.hasLevel11Rules { try addLevel11Tables() }
-            if level >= FeatureLevel.fleet, !meta.hasLevel12Rules { try addLevel12Tables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
@@ -229,7 +209,7 @@ final class ApplyContext {
         if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
         if envelope.lease != nil { try require(level: FeatureLevel.history) }
         guard let idempotency = envelope.idempotency else { return OutcomeCodec.encode(try outcome(of: envelope)) }
-        let owned = meta.hasLevel4Rules ? idempotency.owned(by: envelope) : idempotency
+        let owned = meta.has(.policyEnforcement) ? idempotency.owned(by: envelope) : idempotency
         if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.options != nil) {
             return earlier
         }
@@ -267,7 +247,7 @@ private struct Applier: CommandVisitor {
     func visit<Definition: CommandDefinition>(_ typed: Definition) throws(StoreError) -> Outcome {
         try context.require(level: typed.requiredLevel)
         var command = typed
-        if context.meta.hasChangeStream { try command.normalizeNamespaces(in: context) }
+        if context.meta.has(.changeStream) { try command.normalizeNamespaces(in: context) }
         return try command.apply(in: context)
     }
 }

@@ -16,7 +16,7 @@ extension ApplyContext {
         guard let before = try archivedRow(memory.id) else { return try insert(.archive, values) }
         let isSame =
             before.memory.title.hasSameBytes(as: memory.title) && before.memory.content.hasSameBytes(as: memory.content)
-        if meta.hasLevel3Rules, !isSame {
+        if meta.has(.changeStream), !isSame {
             var earlier = before.memory
             var copy = 0
             repeat {

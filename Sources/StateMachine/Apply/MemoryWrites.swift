@@ -14,11 +14,11 @@ extension ApplyContext {
         try removeLinks(of: existing.memory.id)
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
-        if meta.hasLevel4Rules { try removeIfPresent(.explicitExpiries, key: [.text(memory.id)]) }
+        if meta.has(.policyEnforcement) { try removeIfPresent(.explicitExpiries, key: [.text(memory.id)]) }
         try dropClaim(of: memory.id)
         // Add the tombstone first: its time must be later than the time at which the id was last brought back
         // (`PresenceTime`), which `cleanUpAfterRemoval` would delete.
-        if meta.hasLevel8Rules, kind == .deleted { try addTombstone(memory.id) }
+        if meta.has(.mergeAndAuthFixes), kind == .deleted { try addTombstone(memory.id) }
         try cleanUpAfterRemoval(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory)
         try removeCopies(of: memory.id, last: memory)
@@ -38,7 +38,7 @@ extension ApplyContext {
 
     /// Records the removal of a memory's links and standards, from feature level 9 on.
     private func recordCascades(of id: String) throws(StoreError) {
-        guard meta.hasLevel9Rules else { return }
+        guard meta.has(.history) else { return }
         for key in try links(of: id, in: .links).map(\.key) {
             try recordCascade(.unlinked, id: key.sourceID, other: key.targetID, detail: key.relation)
         }
@@ -115,7 +115,7 @@ extension ApplyContext {
         if moved {
             try removeNameKey(row: existing.row)
             try addNameKey(row: existing.row, memory)
-            if meta.hasLevel8Rules, !memory.namespace.hasSameBytes(as: old.namespace) {
+            if meta.has(.mergeAndAuthFixes), !memory.namespace.hasSameBytes(as: old.namespace) {
                 try recordRemovedID(old.id, in: old.namespace)
             }
         }
@@ -130,7 +130,7 @@ extension ApplyContext {
     private func recordLocalVersion(_ memory: Memory) throws(StoreError) {
         guard origin == nil else { return }
         try dropClaim(of: memory.id)
-        if meta.hasLevel8Rules { try removeOtherID(memory.id) }
+        if meta.has(.mergeAndAuthFixes) { try removeOtherID(memory.id) }
         try recordVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
     }
 

@@ -49,7 +49,7 @@ extension ApplyContext {
     // MARK: Maintaining the table
 
     func addNameKey(row: Int64, _ memory: Memory) throws(StoreError) {
-        guard meta.hasChangeStream, !ComposedText.isASCII(memory.namespace) || !ComposedText.isASCII(memory.title)
+        guard meta.has(.changeStream), !ComposedText.isASCII(memory.namespace) || !ComposedText.isASCII(memory.title)
         else {
             return
         }

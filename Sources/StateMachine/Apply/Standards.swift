@@ -48,7 +48,7 @@ extension ApplyContext {
 
     /// Whether the memory is some namespace's standard, which protects it from expiry from feature level 3 on.
     func isProtectedStandard(_ memory: Memory) throws(StoreError) -> Bool {
-        guard meta.hasLevel3Rules, standardsCount > 0 else { return false }
+        guard meta.has(.changeStream), standardsCount > 0 else { return false }
         return try row("SELECT 1 FROM standards WHERE standard_id = ?1 LIMIT 1", [.text(memory.id)]) { _ in true }
             ?? false
     }
@@ -82,6 +82,6 @@ extension ApplyContext {
         try remove(.standards, key: [.text(namespace)])
         standardsCount -= 1
         try recordNamedParent(nil, of: namespace)
-        if meta.hasLevel4Rules { try removeIfPresent(.policySetters, key: [.text(namespace)]) }
+        if meta.has(.policyEnforcement) { try removeIfPresent(.policySetters, key: [.text(namespace)]) }
     }
 }

@@ -12,7 +12,7 @@ extension ApplyContext {
 
     /// Whether data may be removed up to this cutoff. It must not be more than an hour ahead of the agreed time.
     func isPlausible(cutoff: String) -> Bool {
-        guard meta.hasLevel3Rules, agreedTime.agreedRound > 0,
+        guard meta.has(.changeStream), agreedTime.agreedRound > 0,
             let instant = Timestamp.parse(cutoff)
         else { return true }
         return Timestamp.difference(instant, logTime) <= AgreedTime.aheadNanosecondsMax

@@ -73,7 +73,7 @@ extension ApplyContext {
     }
 
     /// Whether outcomes may expire by age. From feature level 3 on, this needs an agreed time.
-    private var canExpireByAge: Bool { !meta.hasLevel3Rules || agreedTime.agreedRound > 0 }
+    private var canExpireByAge: Bool { !meta.has(.changeStream) || agreedTime.agreedRound > 0 }
 
     /// Returns the stored outcome for a key. An expired one counts as absent and is removed.
     func storedOutcome(_ key: String) throws(StoreError) -> StoredOutcome? {
@@ -113,10 +113,11 @@ extension ApplyContext {
                 number: number, loggedAt: logTime, outcomeBytes: Int64(outcome.count))
         }
         // This usually evicts only a few rows. From feature level 10 on the limits can be lowered, so it needs a bound.
-        for _ in 0..<(meta.hasLevel10Rules ? Self.evictedPerCommandMax : .max) {
+        for _ in 0..<(meta.has(.records) ? Self.evictedPerCommandMax : .max) {
             guard outcomeLedger.isTooLarge, let oldest = outcomeLedger.oldest else { return }
             let excess =
-                meta.hasLevel8Rules ? try outcomeLedger.owners.oldestOverShare(before: number, in: database) : nil
+                meta.has(.mergeAndAuthFixes)
+                ? try outcomeLedger.owners.oldestOverShare(before: number, in: database) : nil
             try countEviction(ofOutcome: excess?.number ?? oldest.number)
             try removeOutcome(
                 number: excess?.number ?? oldest.number, outcomeBytes: excess?.bytes ?? oldest.outcomeBytes)

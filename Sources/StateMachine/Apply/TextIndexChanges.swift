@@ -50,7 +50,7 @@ struct TextIndexChanges {
 
     /// Restores the buffer from the journal.
     init(_ database: Database) throws(StoreError) {
-        guard database.hasLevel11Tables else { return }
+        guard database.has(.externalVectors) else { return }
         func text(_ columns: Statement, from first: Int32) -> Text? {
             guard !columns.isNull(first) else { return nil }
             return Text(title: columns.text(first), content: columns.text(first + 1), tags: columns.text(first + 2))
@@ -153,7 +153,8 @@ extension ApplyContext {
     /// Records the open transaction's text changes in the journal, or else in the index. A store below feature level 11
     /// keeps its index complete, because older builds may open it.
     func saveTextChanges() throws(StoreError) {
-        guard meta.hasLevel11Rules, meta.hasWordIndex, textChanges.fitsInTail(entriesMax: textTailEntriesMax) else {
+        guard meta.has(.externalVectors), meta.hasWordIndex, textChanges.fitsInTail(entriesMax: textTailEntriesMax)
+        else {
             return try flushTextIndex()
         }
         changes += try textChanges.journal(in: database, logIndex: meta.applied.index)

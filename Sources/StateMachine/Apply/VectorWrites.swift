@@ -93,7 +93,7 @@ extension ApplyContext {
         let values: [Value] = [
             .integer(row), .text(vector.model), .integer(Int64(bitPattern: index)), .blob(vector.bytes),
         ]
-        if meta.hasModels { try removeIfPresent(.passages, key: [.integer(row), .text(vector.model)]) }
+        if meta.has(.embeddingModels) { try removeIfPresent(.passages, key: [.integer(row), .text(vector.model)]) }
         if let before = try vectorModel(row) {
             try update(.vectors, values)
             if !before.hasSameBytes(as: vector.model) { changes.append(.vectorsRemoved(row: row, model: before)) }
@@ -127,7 +127,7 @@ extension ApplyContext {
     }
 
     private func removePassages(_ row: Int64) throws(StoreError) {
-        guard meta.hasModels else { return }
+        guard meta.has(.embeddingModels) else { return }
         let sql = "SELECT model FROM passages WHERE row = ?1 ORDER BY model"
         for model in try rows(sql, [.integer(row)], { $0.text(0) }) { _ = try removeVectors(row, of: model) }
     }

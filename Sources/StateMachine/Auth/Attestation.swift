@@ -86,7 +86,7 @@ extension ApplyContext {
     /// Returns the memory as it will be stored. It is sealed if its signature is valid, or if `old` was sealed and the
     /// signed text is unchanged.
     func sealed(_ memory: Memory, over old: Memory?) throws(StoreError) -> Memory {
-        guard meta.hasKeys, memory.metadata.mayHoldSignature || old?.isSealed == true else { return memory }
+        guard meta.has(.accessKeys), memory.metadata.mayHoldSignature || old?.isSealed == true else { return memory }
         var result = memory
         var metadata = memory.metadataObject
         let earlier = old?.isSealed == true ? old?.signature : nil
@@ -102,7 +102,7 @@ extension ApplyContext {
     }
 
     func denialReason(forSignatureOf memory: Memory) throws(StoreError) -> String? {
-        guard meta.hasKeys, let signature = memory.signature else { return nil }
+        guard meta.has(.accessKeys), let signature = memory.signature else { return nil }
         return try denialReason(for: signature, of: memory.signedMessage)
     }
 
@@ -157,7 +157,7 @@ extension ApplyContext {
         """
 
     private func requiresSignature(in namespace: String) throws(StoreError) -> Bool {
-        guard meta.hasKeys, origin == nil, hasPolicies else { return false }
+        guard meta.has(.accessKeys), origin == nil, hasPolicies else { return false }
         if subtreeRules.over(namespace).contains(where: { $0.policy?.requiresSignature == true }) { return true }
         // Every write gets here, even without authentication, so a substring check avoids parsing the namespace's
         // policy in most cases.

@@ -31,7 +31,7 @@ extension StoreReader {
     /// Returns the audit log entries that match the query and that this reader may see.
     public func audit(_ query: AuditQuery) throws(StoreError) -> AuditPage {
         var page = AuditPage()
-        guard hasChanges else { return page }
+        guard database.has(.changeStream) else { return page }
         page.trimmedIndex = Change.index(
             ofNumber: try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)"))
         var parts = QueryParts()
@@ -42,13 +42,14 @@ extension StoreReader {
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
         let wanted = NamespaceSet(subtree: query.namespace)
-        if let wanted, database.hasLevel9Tables {
+        if let wanted, database.has(.history) {
             parts.require(
                 "(\(wanted.condition(on: "+namespace")) OR \(wanted.condition(on: "+other_namespace")))",
                 with: (wanted.bounds + wanted.bounds).map { .text($0) })
         }
         let credentialSQL =
-            hasKeys ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.sequenceBits))" : "NULL"
+            database.has(.accessKeys)
+            ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.sequenceBits))" : "NULL"
         let statement = try database.statement(
             """
             SELECT \(database.changeColumns(before: "CASE WHEN detail = '\(Change.renamed)' THEN before END")),
@@ -87,7 +88,7 @@ extension ApplyContext {
     /// Removes the credentials of entries before the one that made this change. That entry may have later changes, so
     /// its credential is removed next time.
     func removeCredentials(before change: Int64) throws(StoreError) {
-        guard meta.hasKeys else { return }
+        guard meta.has(.accessKeys) else { return }
         let old = try rows(
             "SELECT entry_index FROM askers WHERE entry_index < ?1 ORDER BY 1",
             [.integer(change >> Change.sequenceBits)]

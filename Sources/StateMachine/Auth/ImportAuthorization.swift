@@ -14,7 +14,7 @@ extension ApplyContext {
     /// Returns the row as a key without `admin` may import it: authored by the key's agent, and not dated in the
     /// future.
     func attributed(_ sent: Memory, at: String) throws(StoreError) -> Memory {
-        guard meta.hasLevel8Rules, let permit = nonAdminPermit, !permit.may(.admin, in: sent.namespace) else {
+        guard meta.has(.mergeAndAuthFixes), let permit = nonAdminPermit, !permit.may(.admin, in: sent.namespace) else {
             return sent
         }
         var row = sent

@@ -46,7 +46,7 @@ extension StoreReader {
 extension ApplyContext {
     /// Whether the key of the command may make this namespace a parent.
     func mayInherit(from parent: String) -> Bool {
-        guard meta.hasLevel8Rules, let readable = auth.namespaces else { return true }
+        guard meta.has(.mergeAndAuthFixes), let readable = auth.namespaces else { return true }
         return readable.contains(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
     }
 
@@ -61,7 +61,7 @@ extension ApplyContext {
 
     /// - Parameter parent: nil removes the record.
     func recordNamedParent(_ parent: String?, of namespace: String) throws(StoreError) {
-        guard meta.hasLevel8Rules else { return }
+        guard meta.has(.mergeAndAuthFixes) else { return }
         let old = try row("SELECT parent FROM named_parents WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
         if let old { try remove(.namedParents, key: [.text(namespace), .text(old)]) }
         if let parent { try insert(.namedParents, [.text(namespace), .text(parent)]) }

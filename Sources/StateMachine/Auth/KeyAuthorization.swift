@@ -100,7 +100,7 @@ extension ApplyContext {
         case .model, .setPassages, .retention, .capacity, .trimHistory, .fleet:
             return everywhere(.admin)
         // Only a node proposes a touch (the record of a recall), for memories that the key has read.
-        case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)
+        case .touch: return meta.has(.mergeAndAuthFixes) ? nil : everywhere(.admin)
         case .key, .recordProgress, .importRows, .settleDeliveries, .requestTime, .reportTime, .migrateRows:
             return everywhere(.admin)
         // These commands check the permission for each row that they access.

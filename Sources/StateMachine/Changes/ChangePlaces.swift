@@ -52,8 +52,8 @@ extension Database {
 
     /// - Parameter before: the SQL expression to select instead of the previous memory, which may be large.
     func changeColumns(before: String) -> String {
-        let places = Table.placeColumns.map { hasLevel9Tables ? $0 : "NULL" }
-        return (Table.changes.columns.dropLast() + [before] + places + [hasLevel12Tables ? "version" : "NULL"])
+        let places = Table.placeColumns.map { has(.history) ? $0 : "NULL" }
+        return (Table.changes.columns.dropLast() + [before] + places + [has(.fleet) ? "version" : "NULL"])
             .joined(separator: ", ")
     }
 
@@ -107,7 +107,7 @@ extension StoreReader {
         guard change.kind != .movedIn, change.kind != .movedOut, change.kind != .recalled, change.kind != .handover
         else { return nil }
         var seen = change
-        if !database.hasLevel9Tables {
+        if !database.has(.history) {
             try database.locate(&seen)
             if change.kind.isOfMemory { seen.place = change.other.map { .init(namespace: $0, scope: seen.scope) } }
         }

@@ -38,7 +38,7 @@ struct ChangeCounters {
             "SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL) AND NOT \(Change.isOfRecordSQL)")
         records = try database.integer("SELECT count(*) FROM changes WHERE id = '' AND \(Change.isOfRecordSQL)")
         beforeBytes =
-            database.hasLevel9Tables ? 0 : try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
+            database.has(.history) ? 0 : try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
         tombstones = try database.integer("SELECT count(*) FROM tombstones")
         otherIDs = try database.integer("SELECT count(*) FROM other_ids")
         last = try database.lastChangeNumber()
@@ -58,7 +58,7 @@ extension ApplyContext {
         guard changeCounters != nil else { return }
         var change = Change(number: 0, kind: kind, id: id, other: other, detail: detail, before: before)
         if notifiesSubscribers, kind == .stored, detail == nil { change.detail = Change.announced }
-        if meta.hasLevel9Rules { try database.locate(&change, subject: subject) }
+        if meta.has(.history) { try database.locate(&change, subject: subject) }
         try append(change)
     }
 
@@ -80,12 +80,12 @@ extension ApplyContext {
             .optional(origin), .text(change.id), .optional(change.other), .optional(change.detail),
             change.before == nil ? .null : .blob(before.bytes),
         ]
-        if meta.hasLevel9Rules {
+        if meta.has(.history) {
             values += [.optional(change.title)] + Change.Place.values(change.place)
             values += Change.Place.values(change.otherPlace)
         }
         if versionOffset > 0 { values.append(.unsigned(version)) }
-        let table: Table = versionOffset > 0 ? .versionedChanges : meta.hasLevel9Rules ? .placedChanges : .changes
+        let table: Table = versionOffset > 0 ? .versionedChanges : meta.has(.history) ? .placedChanges : .changes
         try append(change, to: table, values, textBytes: before.bytes.count)
     }
 
@@ -106,7 +106,7 @@ extension ApplyContext {
         changeCounters = counters
         peerProgress.lastChange = number
         if change.kind == .deleted { try addTombstone(change.id) }
-        if meta.hasLevel9Rules {
+        if meta.has(.history) {
             try trim(after: change, textBytes: textBytes)
         } else {
             try removeOldChanges()
@@ -117,7 +117,7 @@ extension ApplyContext {
         let last = Change.number(index: index, sequence: 1 << Change.sequenceBits - 1)
         guard counters.last != last else { return }
         counters.last = last
-        if meta.hasLevel9Rules { counters.count = 0 }
+        if meta.has(.history) { counters.count = 0 }
         changeCounters = counters
         peerProgress.lastChange = last
         try recordTrimmed(through: last)
@@ -147,7 +147,7 @@ extension ApplyContext {
     }
 
     func recordTrimmed(through number: Int64) throws(StoreError) {
-        if !meta.hasLevel9Rules { try removeCredentials(before: number) }
+        if !meta.has(.history) { try removeCredentials(before: number) }
         try removeVersionOwners(before: number)
         let values: [Value] = [.integer(1), .integer(number)]
         if try row("SELECT 1 FROM changes_removed", [], { _ in true }) == nil {

@@ -25,7 +25,7 @@ extension StoreReader {
     public func changes(
         after number: Int64, limit: Int, onlyAnnounced: Bool = false, includesRecords: Bool = false
     ) throws(StoreError) -> ChangePage {
-        guard hasChanges else { return ChangePage(changes: [], end: number, last: 0) }
+        guard database.has(.changeStream) else { return ChangePage(changes: [], end: number, last: 0) }
         let removed = try database.integer("SELECT \(database.streamStartSQL(includingRecords: includesRecords))")
         let last = try database.lastChangeNumber()
         let (start, limit) = (max(number, removed), StoreReader.limit(limit))
@@ -44,7 +44,7 @@ extension StoreReader {
     /// Returns the sync clocks (the newest `updated_at` that each sender is known to have) recorded under a receiver's
     /// name. For the shared empty name, only the sender's own clock is returned.
     public func clock(receiver: String, sender: String) throws(StoreError) -> [PushReport.ClockEntry] {
-        guard hasChanges else { return [] }
+        guard database.has(.changeStream) else { return [] }
         let statement = try database.statement(
             "SELECT sender, seen FROM clocks WHERE receiver = ?1 AND (?1 <> '' OR sender = ?2) ORDER BY sender")
         defer { statement.reset() }
@@ -57,7 +57,7 @@ extension StoreReader {
 
     /// Returns the stored progress of all peers, ordered by address.
     public func peers() throws(StoreError) -> [Peer] {
-        guard hasChanges else { return [] }
+        guard database.has(.changeStream) else { return [] }
         let statement = try database.statement("SELECT \(Peer.columns) FROM peers ORDER BY address")
         defer { statement.reset() }
         var found: [Peer] = []
@@ -67,7 +67,7 @@ extension StoreReader {
 
     /// Returns the dead letters of a peer or subscription, newest first.
     public func deadLetters(of address: String, limit: Int) throws(StoreError) -> [DeadLetter] {
-        guard hasChanges else { return [] }
+        guard database.has(.changeStream) else { return [] }
         let statement = try database.statement(
             "SELECT change, kind, id, reason FROM parked WHERE address = ?1 ORDER BY change DESC LIMIT ?2")
         defer { statement.reset() }
@@ -85,7 +85,7 @@ extension StoreReader {
 
     /// Ids of memories that were archived after a change.
     public func archivedIDs(afterChange number: Int64) throws(StoreError) -> Set<String> {
-        guard hasChanges else { return [] }
+        guard database.has(.changeStream) else { return [] }
         let statement = try database.statement("SELECT DISTINCT id FROM changes WHERE number > ?1 AND kind = ?2")
         defer { statement.reset() }
         try statement.bind(1, number)
@@ -97,7 +97,7 @@ extension StoreReader {
 
     /// Returns a peer's dead letters, oldest first, as changes that can be pushed again.
     public func deadLetteredChanges(of address: String, limit: Int) throws(StoreError) -> [Change] {
-        guard hasChanges else { return [] }
+        guard database.has(.changeStream) else { return [] }
         let letters = try database.rows(
             "SELECT change, kind, id FROM parked WHERE address = ?1 ORDER BY change LIMIT ?2",
             [.text(address), .count(limit)]
@@ -171,7 +171,7 @@ extension StoreReader {
     public func tombstones(
         after number: Int64, id: String = "", limit: Int
     ) throws(StoreError) -> [(id: String, number: Int64)] {
-        guard hasChanges else { return [] }
+        guard database.has(.changeStream) else { return [] }
         let statement = try database.statement(
             """
             SELECT id, number FROM tombstones WHERE number > ?1 OR (number = ?1 AND ?3 <> '' AND id > ?3)
@@ -211,7 +211,7 @@ extension StoreReader {
 extension Database {
     /// Returns an SQL expression for the number after which no change is missing.
     func streamStartSQL(includingRecords: Bool) -> String {
-        guard includingRecords, hasLevel10Tables else { return Table.streamStartSQL }
+        guard includingRecords, has(.records) else { return Table.streamStartSQL }
         return "max(\(Table.streamStartSQL), (SELECT number FROM record_changes_removed))"
     }
 

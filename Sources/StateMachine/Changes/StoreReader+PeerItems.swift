@@ -99,7 +99,7 @@ extension StoreReader {
 
     /// Counts the changes after a change number, such as those not yet pushed to a peer.
     public func changeCount(after number: Int64) throws(StoreError) -> Int {
-        guard hasChanges else { return 0 }
+        guard database.has(.changeStream) else { return 0 }
         let statement = try database.statement(
             "SELECT count(*) FROM changes WHERE number > ?1 AND NOT \(Change.isOfRecordSQL)")
         defer { statement.reset() }

@@ -4,7 +4,7 @@ extension StoreReader {
     /// Returns the last delivered change number by subscription id. A subscription without an entry has received
     /// nothing yet.
     public func cursors() throws(StoreError) -> [String: Int64] {
-        guard hasChanges else { return [:] }
+        guard database.has(.changeStream) else { return [:] }
         let statement = try database.statement("SELECT subscription_id, told FROM cursors")
         defer { statement.reset() }
         var found: [String: Int64] = [:]
@@ -14,7 +14,7 @@ extension StoreReader {
 
     /// Returns the dead-lettered events that are scheduled for a retry, by subscription id, oldest first.
     public func webhookEventsToRetry(limit: Int) throws(StoreError) -> [String: [Change]] {
-        guard hasChanges else { return [:] }
+        guard database.has(.changeStream) else { return [:] }
         let statement = try database.statement(
             """
             SELECT c.number, c.at, c.agent_id, c.id, c.other, p.address FROM parked p \

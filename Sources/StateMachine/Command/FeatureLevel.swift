@@ -5,8 +5,8 @@ public enum FeatureLevel {
     static let initial: UInt16 = 0
     /// Level 2, that of the first release: links, archive, governance, subscriptions and vectors.
     public static let baseline: UInt16 = 2
-    /// Level 3 adds the change stream, peers, caller names, the agreed time, and the guarantees of
-    /// `Meta.hasLevel3Rules`.
+    /// Level 3 adds the change stream, peers, caller names, and the agreed time. Its apply rules preserve TTLs, version
+    /// conditions and policies where ai-memory v0.6.3 and lower levels lose them (docs/internals/state-machine.md).
     public static let changeStream: UInt16 = 3
     /// Level 4 adds `CommandOptions`, policy and visibility checks for every command, explicit expiries, and link
     /// history.

@@ -47,7 +47,7 @@ extension StoreReader {
         guard let (id, parent) = try standardRow(namespace) else { return nil }
         var binding = StoredStandard(memoryID: id, parent: parent, isParentNamed: false)
         if withMemory { binding.memory = try memory(id: id) }
-        if let parent, database.hasLevel8Tables {
+        if let parent, database.has(.mergeAndAuthFixes) {
             let statement = try database.statement(Table.namedParents.existsSQL)
             binding.isParentNamed = try !rows(statement, [.text(namespace), .text(parent)]).isEmpty
         }

@@ -8,7 +8,7 @@ struct SavedFleet: Sendable {
     init() {}
 
     init(_ database: Database) throws(StoreError) {
-        guard database.hasLevel12Tables,
+        guard database.has(.fleet),
             let row = try database.row("SELECT changed_index, body FROM fleet", [], { ($0.int64(0), $0.blob(1)) })
         else { return }
         index = UInt64(bitPattern: row.0)

@@ -66,7 +66,7 @@ public struct Sites: Hashable, Sendable, Codable {
     public var zoneWarning: String? { NodeSite.zoneWarning(voters: nodes.filter(\.isVoter)) }
 
     init(_ database: Database) throws(StoreError) {
-        guard database.hasLevel12Tables, let body = try database.row("SELECT body FROM sites", [], { $0.blob(0) })
+        guard database.has(.fleet), let body = try database.row("SELECT body FROM sites", [], { $0.blob(0) })
         else {
             self.init()
             return

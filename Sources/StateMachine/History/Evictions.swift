@@ -24,7 +24,7 @@ extension StoreReader {
         oldest.outcomeNanoseconds = try database.row("SELECT logged_at FROM sessions ORDER BY number LIMIT 1", []) {
             $0.int64(0)
         }
-        guard database.hasLevel9Tables else { return oldest }
+        guard database.has(.history) else { return oldest }
         oldest.changeNanoseconds = try database.row(
             "SELECT at FROM changes WHERE number > \(Table.streamStartSQL) ORDER BY number LIMIT 1", []
         ) { $0.int64(0) }

@@ -28,7 +28,7 @@ struct RetentionState {
     init() {}
 
     init(_ database: Database) throws(StoreError) {
-        guard database.hasLevel9Tables else { return }
+        guard database.has(.history) else { return }
         let stored = try database.row("SELECT * FROM retention", []) { statement in (1...6).map(statement.int64) }
         guard let stored else { return }
         limits.historySeconds = stored[0]
@@ -90,7 +90,7 @@ extension StoreReader {
 
     /// Whether a `TrimHistoryCommand` has work to do at this time.
     public func hasExpiredHistory(atNanoseconds now: Int64) throws(StoreError) -> Bool {
-        guard database.hasLevel9Tables else { return false }
+        guard database.has(.history) else { return false }
         let state = try RetentionState(database)
         if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
             return true

@@ -54,7 +54,7 @@ extension PendingRow {
 extension ApplyContext {
     /// Call this after writing a request's payload, so that `removeCopies` finds the request.
     func indexTitle(ofRequest number: Int64) throws(StoreError) {
-        guard meta.hasLevel9Rules else { return }
+        guard meta.has(.history) else { return }
         _ = try rows(PendingRow.indexTitleSQL + " AND number = ?1", [.integer(number)]) { _ in }
     }
 
@@ -62,7 +62,7 @@ extension ApplyContext {
     /// - Parameter isErasing: undecided requests to store under one of the memory's titles are included, unless
     ///   another memory has that title now. An undecided revert of the memory is always included.
     func removeCopies(of id: String, last: Memory?, isErasing: Bool = false) throws(StoreError) {
-        guard meta.hasLevel9Rules, try isGone(id) else { return }
+        guard meta.has(.history), try isGone(id) else { return }
         try removeAliases(of: id)
         guard try row("SELECT 1 FROM pending LIMIT 1", [], { _ in true }) != nil else { return }
         var numbers = try rows("SELECT number FROM pending WHERE memory_id = ?1", [.text(id)]) { $0.int64(0) }
@@ -114,7 +114,7 @@ extension ApplyContext {
         let memory = try archivedRow(id)?.memory
         try remove(.archive, key: [.text(id)])
         try cleanUpAfterRemoval(of: id, in: memory?.namespace)
-        if meta.hasLevel9Rules, let memory {
+        if meta.has(.history), let memory {
             try removeCopies(of: id, last: memory)
             let isLive = try self.memory(id: id) != nil
             // An import can reuse the id of a memory that was deleted outside the key's namespaces. That history stays.
@@ -180,7 +180,7 @@ extension ApplyContext {
     /// Removes the titles and texts of these memories from the stored idempotency outcomes. The outcomes stay, so that
     /// a retry is still not applied twice.
     func removeText(fromOutcomesOf ids: [String]) throws(StoreError) {
-        guard meta.hasLevel9Rules, !ids.isEmpty else { return }
+        guard meta.has(.history), !ids.isEmpty else { return }
         let removed = Set(ids.map { Array($0.utf8) })
         try rewriteOutcomes(of: OutcomeCodec.kindsWithText) { $0.withoutText { removed.contains(Array($0.utf8)) } }
     }

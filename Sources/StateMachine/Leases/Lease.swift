@@ -106,7 +106,7 @@ extension Value {
 extension Database {
     /// - Parameter clauses: the part of the query that follows the table's name.
     func leaseClaims(_ clauses: String, _ values: [Value] = []) throws(StoreError) -> [LeaseClaim] {
-        guard hasLevel9Tables else { return [] }
+        guard has(.history) else { return [] }
         let columns = Table.leases.columns.joined(separator: ", ")
         return try rows("SELECT \(columns) FROM leases \(clauses)", values) { LeaseClaim($0) }
     }
@@ -141,7 +141,7 @@ extension StoreReader {
 
     /// Whether any lease is held or awaited, or any pending action was requested under one.
     public func usesLeases() throws(StoreError) -> Bool {
-        guard database.hasLevel9Tables else { return false }
+        guard database.has(.history) else { return false }
         return try database.integer("SELECT EXISTS (SELECT 1 FROM leases) OR EXISTS (SELECT 1 FROM pending_leases)") > 0
     }
 }

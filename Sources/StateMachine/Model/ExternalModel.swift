@@ -54,7 +54,7 @@ extension ExternalModel {
     }
 
     static func all(in database: Database) throws(StoreError) -> [ExternalModel] {
-        guard database.hasLevel11Tables else { return [] }
+        guard database.has(.externalVectors) else { return [] }
         let columns = Table.externalModels.columns.joined(separator: ", ")
         return try database.rows("SELECT \(columns) FROM external_models ORDER BY tag", []) { row in
             var model = ExternalModel(endpoint: row.text(1), name: row.text(2))

@@ -47,7 +47,7 @@ public struct ModelState: Hashable, Sendable {
 extension ModelState {
     init(_ database: Database) throws(StoreError) {
         self.init()
-        guard database.hasModelTables else { return }
+        guard database.has(.embeddingModels) else { return }
         external = try ExternalModel.all(in: database)
         let choice = try database.statement("SELECT current, next, dropped_index FROM model_choice")
         defer { choice.reset() }

@@ -34,7 +34,7 @@ extension ApplyContext {
     /// Returns the approvers of the policies that would queue the action now. If none would, those of all policies over
     /// its namespace decide.
     func approvers(of row: PendingRow, in namespace: String) throws(StoreError) -> Approvers {
-        if meta.hasLevel9Rules, case .queue(let approvers) = try reevaluate(row) { return Approvers(approvers) }
+        if meta.has(.history), case .queue(let approvers) = try reevaluate(row) { return Approvers(approvers) }
         return Approvers(try policies(over: namespace).map(\.rules.approver))
     }
 

@@ -51,13 +51,13 @@ extension ApplyContext {
         guard standardsCount > 0, let id = try standard(of: name)?.memoryID else { return nil }
         var policy = BoundPolicy(name: name, standard: try memory(id: id)?.memory)
         // Feature levels below 5 ignored this field, and their entries must replay to the same rows.
-        if !meta.hasKeys { policy?.rules.requiresSignature = false }
+        if !meta.has(.accessKeys) { policy?.rules.requiresSignature = false }
         return policy
     }
 
     /// Returns the names under which a policy for the namespace can be set, beginning with its own.
     func policyNames(over namespace: String) -> [String] {
-        guard meta.hasLevel9Rules, mayHaveSubtreePolicies else { return [namespace] }
+        guard meta.has(.history), mayHaveSubtreePolicies else { return [namespace] }
         return [namespace] + NamespacePath.subtrees(around: namespace)
     }
 
@@ -78,7 +78,7 @@ extension StoreReader {
     /// Returns the policies of the subtrees around a namespace, innermost first: those of standards, then those of
     /// rules. A key that may read the namespace sees them all, because they apply to its work.
     public func subtreePolicies(over namespace: String) throws(StoreError) -> [BoundPolicy] {
-        guard database.hasLevel9Tables, canRead(namespace) else { return [] }
+        guard database.has(.history), canRead(namespace) else { return [] }
         var found: [BoundPolicy] = []
         for name in NamespacePath.subtrees(around: storedSpelling(namespace)) {
             guard let id = try standardRow(name)?.memoryID,
@@ -86,7 +86,7 @@ extension StoreReader {
             else { continue }
             found.append(policy)
         }
-        guard database.hasLevel12Tables else { return found }
+        guard database.has(.fleet) else { return found }
         for prefix in SubtreeRule.prefixes(around: namespace) {
             let body = try database.row("SELECT body FROM subtree_rules WHERE prefix = ?1", [.text(prefix)]) {
                 $0.blob(0)

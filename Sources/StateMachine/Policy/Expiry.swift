@@ -5,14 +5,14 @@
 extension ApplyContext {
     /// Whether a client set exactly this expiry on the memory, as opposed to its tier's default TTL.
     func hasExplicitExpiry(id: String, expiry: String?) throws(StoreError) -> Bool {
-        guard meta.hasLevel4Rules, let expiry else { return false }
+        guard meta.has(.policyEnforcement), let expiry else { return false }
         return try row("SELECT 1 FROM set_lives WHERE memory_id = ?1 AND expires_at = ?2", [.text(id), .text(expiry)]) {
             _ in true
         } ?? false
     }
 
     func recordExplicitExpiry(_ memory: Memory) throws(StoreError) {
-        guard meta.hasLevel4Rules, let expiry = memory.expiresAt else { return }
+        guard meta.has(.policyEnforcement), let expiry = memory.expiresAt else { return }
         try put(.explicitExpiries, [.text(memory.id), .text(expiry)])
     }
 
@@ -39,12 +39,12 @@ extension ApplyContext {
 
     /// Whether the memory has expired by this time, and so no longer reserves its title.
     func isExpired(_ memory: Memory, at: String) throws(StoreError) -> Bool {
-        guard meta.hasLevel4Rules, let expiry = memory.expiresAt, !Timestamp.isLater(expiry, than: at) else {
+        guard meta.has(.policyEnforcement), let expiry = memory.expiresAt, !Timestamp.isLater(expiry, than: at) else {
             return false
         }
         // If no voter trusts its clock, rely on the command's time. Wrongly archiving the memory can be undone, whereas
         // storing over it would lose its text.
-        guard isPlausible(cutoff: at) || (meta.hasLevel8Rules && agreedTime.isUnanswered) else { return false }
+        guard isPlausible(cutoff: at) || (meta.has(.mergeAndAuthFixes) && agreedTime.isUnanswered) else { return false }
         return try !isProtectedStandard(memory)
     }
 
@@ -60,7 +60,7 @@ extension ApplyContext {
     /// last ran.
     /// - Parameter spared: the ids that the command itself operates on, which are not archived.
     func freeTitle(_ namespace: String, _ title: String, at: String, sparing spared: [String] = []) throws(StoreError) {
-        guard meta.hasLevel4Rules, let held = try memory(equivalentTo: namespace, title),
+        guard meta.has(.policyEnforcement), let held = try memory(equivalentTo: namespace, title),
             try isExpired(held.memory, at: at),
             !spared.contains(where: { $0.hasSameBytes(as: held.memory.id) })
         else { return }
@@ -73,7 +73,7 @@ extension ApplyContext {
     ///   for all namespaces.
     func recordRemovedID(_ id: String, in namespace: String?) throws(StoreError) {
         guard id.utf8.count != 36, try !has(.removedIDs, key: [.text(id)]) else { return }
-        guard meta.hasLevel8Rules else { return try insert(.removedIDs, [.text(id)]) }
+        guard meta.has(.mergeAndAuthFixes) else { return try insert(.removedIDs, [.text(id)]) }
         if let namespace {
             let key: [Value] = [.text(id), .text(namespace)]
             if try !has(.removedIDNamespaces, key: key) { try insert(.removedIDNamespaces, key) }

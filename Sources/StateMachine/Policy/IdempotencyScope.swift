@@ -48,7 +48,7 @@ extension ApplyContext {
     func earlierOutcome(_ bare: Idempotency, owned: Idempotency, knowsOwner: Bool) throws(StoreError) -> [UInt8]? {
         if knowsOwner, let earlier = try replayedOutcome(for: owned) { return earlier }
         if let earlier = try replayedOutcome(for: bare) { return earlier }
-        guard meta.hasLevel4Rules, !knowsOwner else { return nil }
+        guard meta.has(.policyEnforcement), !knowsOwner else { return nil }
         let key = try row(
             "SELECT key FROM sessions WHERE key >= ?1 AND key < ?2 AND request_digest = ?3 ORDER BY key LIMIT 1",
             [.text(bare.key + "\n"), .text(bare.key + "\u{B}"), .blob(owned.requestDigest)]

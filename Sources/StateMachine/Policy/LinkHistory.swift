@@ -28,7 +28,9 @@ extension ApplyContext {
     /// continues.
     /// - Returns: false if there is no such link, or it has no `valid_until`.
     func reopen(_ key: LinkKey, at: String) throws(StoreError) -> Bool {
-        guard meta.hasLevel4Rules, let old = try validity(of: key), let end = old.validUntil else { return false }
+        guard meta.has(.policyEnforcement), let old = try validity(of: key), let end = old.validUntil else {
+            return false
+        }
         var link = ImportedLink(
             key: key, createdAt: old.createdAt, validFrom: old.validFrom, validUntil: end, observedBy: old.observedBy)
         if !Timestamp.isLater(end, than: at) {
@@ -44,18 +46,18 @@ extension ApplyContext {
 
     /// Moves a memory's links to `archived_links`. Call it before the memory is removed.
     func archiveLinks(of id: String) throws(StoreError) {
-        guard meta.hasLevel4Rules else { return }
+        guard meta.has(.policyEnforcement) else { return }
         for link in try links(of: id, in: .links) {
             try put(.archivedLinks, link.values)
             try remove(.links, key: link.key.values)
-            guard meta.hasLevel9Rules else { continue }
+            guard meta.has(.history) else { continue }
             try recordCascade(.unlinked, id: link.key.sourceID, other: link.key.targetID, detail: link.key.relation)
         }
     }
 
     /// Restores a memory's archived links. A link stays archived until both of its endpoints are live.
     func restoreLinks(of id: String, at: String) throws(StoreError) {
-        guard meta.hasLevel4Rules else { return }
+        guard meta.has(.policyEnforcement) else { return }
         for link in try links(of: id, in: .archivedLinks) {
             let key = link.key
             guard try memory(id: key.sourceID) != nil, try memory(id: key.targetID) != nil else { continue }
@@ -69,10 +71,10 @@ extension ApplyContext {
     /// Records a removed id. Once the memory is neither live nor archived, this also deletes its archived links and
     /// their history.
     func cleanUpAfterRemoval(of id: String, in namespace: String? = nil) throws(StoreError) {
-        guard meta.hasLevel4Rules else { return }
+        guard meta.has(.policyEnforcement) else { return }
         try recordRemovedID(id, in: namespace)
         guard try !isArchived(id), try memory(id: id) == nil else { return }
-        if meta.hasLevel8Rules, try !hasTombstone(id) { try removePresenceTime(of: id) }
+        if meta.has(.mergeAndAuthFixes), try !hasTombstone(id) { try removePresenceTime(of: id) }
         for link in try links(of: id, in: .archivedLinks) {
             try remove(.archivedLinks, key: link.key.values)
             try removeHistory(link.key.values)
@@ -80,8 +82,8 @@ extension ApplyContext {
     }
 
     func removeHistory(_ key: [Value]) throws(StoreError) {
-        guard meta.hasLevel4Rules else { return }
-        if meta.hasKeys { try removeIfPresent(.linkSignatures, key: key) }
+        guard meta.has(.policyEnforcement) else { return }
+        if meta.has(.accessKeys) { try removeIfPresent(.linkSignatures, key: key) }
         let times = try rows(
             "SELECT created_at FROM link_history WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3 ORDER BY 1",
             key

@@ -35,7 +35,7 @@ enum PolicyDecision: Hashable {
 extension ApplyContext {
     /// Whether any standard, viewing namespace or key could restrict the command. If not, authorization costs no query.
     var needsAuthorization: Bool {
-        meta.hasLevel4Rules && (hasPolicies || options.viewingNamespace != nil || auth.permit != nil)
+        meta.has(.policyEnforcement) && (hasPolicies || options.viewingNamespace != nil || auth.permit != nil)
     }
     var callerName: String { caller ?? "" }
 
@@ -164,7 +164,7 @@ extension ApplyContext {
     /// Like `evaluate(overwriting:by:)`, for an update. A policy that has every write approved also lets its approver
     /// decide on an edit of another agent's memory, although only the owner may delete it.
     func evaluate(editing memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
-        guard meta.hasLevel9Rules, memory.author != nil, !Authorship.isSameAgent(memory.author, agent) else {
+        guard meta.has(.history), memory.author != nil, !Authorship.isSameAgent(memory.author, agent) else {
             return try evaluate(overwriting: memory, by: agent)
         }
         return try strictest(in: memory.namespace) { (policy) throws(StoreError) in
@@ -185,11 +185,11 @@ extension ApplyContext {
         _ promotion: PromoteCommand, of memory: Memory, by agent: String
     ) throws(StoreError) -> (PolicyDecision, namespace: String) {
         let own = try evaluate(.promote, in: memory.namespace, caller: agent, target: memory)
-        guard meta.hasLevel4Rules, let target = promotion.toNamespace,
+        guard meta.has(.policyEnforcement), let target = promotion.toNamespace,
             NamespacePath.ancestors(memory.namespace).dropFirst().contains(where: { $0.hasSameBytes(as: target) })
         else { return (own, memory.namespace) }
         let there = try evaluate(storing: memory.title, in: target, by: agent, at: promotion.at)
-        if !meta.hasLevel9Rules, own.needsApproval, there.needsApproval,
+        if !meta.has(.history), own.needsApproval, there.needsApproval,
             try policy(of: target)?.rules.approver != policy(of: memory.namespace)?.rules.approver
         {
             return (.deny("governance: the two namespaces have different approvers; store the copy by itself"), target)
@@ -292,7 +292,7 @@ extension ApplyContext {
 
     /// Evaluates changing or removing a memory as a policy change in every namespace that uses it as its standard.
     func evaluate(changingPoliciesIn memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
-        guard meta.hasLevel4Rules, standardsCount > 0 else { return .allow }
+        guard meta.has(.policyEnforcement), standardsCount > 0 else { return .allow }
         let namespaces = try rows(
             "SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(memory.id)]
         ) { $0.text(0) }

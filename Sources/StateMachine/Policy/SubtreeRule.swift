@@ -62,7 +62,7 @@ public struct SubtreeRules: Sendable {
     init() {}
 
     init(_ database: Database) throws(StoreError) {
-        guard database.hasLevel12Tables else { return }
+        guard database.has(.fleet) else { return }
         for body in try database.rows("SELECT body FROM subtree_rules", [], { $0.blob(0) }) {
             let rule = try SubtreeRule(stored: body)
             self[rule.prefix] = rule

@@ -25,11 +25,11 @@ extension StoreReader {
     /// Computes the digest of every replicated table.
     public func tableDigests() throws(StoreError) -> [TableDigest] {
         var found: [TableDigest] = []
-        for (table, key) in tables {
+        for table in database.tables {
             let hash = SHA256Digest()
             var line = ByteWriter(capacity: 4_096)
             var rows = 0
-            let statement = try database.statement("SELECT * FROM \(table) ORDER BY \(key)")
+            let statement = try database.statement("SELECT * FROM \(table.name) ORDER BY \(table.key)")
             defer { statement.reset() }
             while try statement.step() {
                 line.removeAll()
@@ -37,7 +37,7 @@ extension StoreReader {
                 hash.add(line.bytes)
                 rows += 1
             }
-            found.append(TableDigest(table: table, rows: rows, digest: hash.finish()))
+            found.append(TableDigest(table: table.name, rows: rows, digest: hash.finish()))
         }
         return found
     }
@@ -45,12 +45,9 @@ extension StoreReader {
     /// Returns one page of a table's row digests, in key order.
     /// - Returns: nil if there is no such table.
     public func rowDigests(of table: String, offset: Int, limit: Int) throws(StoreError) -> [RowDigest]? {
-        guard let key = tables.first(where: { $0.table == table })?.key else { return nil }
-        let columns = key.split(separator: ",").map { $0.split(separator: " ").joined() }
+        guard let key = database.tables.first(where: { $0.name == table })?.key else { return nil }
         let statement = try database.statement(
-            """
-            SELECT json_array(\(columns.joined(separator: ", "))), * FROM \(table) ORDER BY \(key) LIMIT ? OFFSET ?
-            """)
+            "SELECT json_array(\(key)), * FROM \(table) ORDER BY \(key) LIMIT ? OFFSET ?")
         defer { statement.reset() }
         try statement.bind([
             .integer(Int64(min(max(0, limit), StoreReader.rowDigestsMax))), .integer(Int64(max(0, offset))),
@@ -66,21 +63,5 @@ extension StoreReader {
             found.append(RowDigest(key: statement.text(0), digest: hash.finish()))
         }
         return found
-    }
-
-    private var tables: [(table: String, key: String)] {
-        let first = ["configuration", "meta", "memories", "registers", "sessions"]
-        let names =
-            first + Table.ofBaseline.filter { !database.hasStandIn(for: $0) }.map(\.name)
-            + (hasChanges ? Table.ofChanges.map(\.name) : [])
-        var later: [String] = hasRules ? Table.ofLevel4.map(\.name) : []
-        if hasKeys { later += Table.ofKeys.map(\.name) }
-        if database.hasModelTables { later += Table.ofModels.map(\.name) }
-        if database.hasLevel8Tables { later += Table.ofLevel8.map(\.name) }
-        if database.hasLevel9Tables { later += Table.ofLevel9.map(\.name) }
-        if database.hasLevel10Tables { later += Table.ofLevel10.map(\.name) }
-        if database.hasLevel11Tables { later += Table.ofLevel11.map(\.name) }
-        if database.hasLevel12Tables { later += Table.ofLevel12.map(\.name) }
-        return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

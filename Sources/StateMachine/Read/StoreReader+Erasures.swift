@@ -2,7 +2,7 @@
 extension StoreReader {
     /// Returns the newest erasures at or before a log index, newest first.
     public func erasures(through index: UInt64 = .max, limit: Int) throws(StoreError) -> [Erasure] {
-        guard database.hasLevel9Tables else { return [] }
+        guard database.has(.history) else { return [] }
         return try database.rows(
             "SELECT entry_index, id, at FROM erasures WHERE entry_index <= ?1 ORDER BY entry_index DESC LIMIT ?2",
             [.integer(Int64(clamping: index)), .count(limit)]
@@ -17,7 +17,7 @@ extension StoreReader {
 
     /// Whether a caller has erased something after this log index, as opposed to a move.
     public func hasRequestedErasure(after index: UInt64) throws(StoreError) -> Bool {
-        guard database.hasLevel9Tables else { return false }
+        guard database.has(.history) else { return false }
         return try database.row(
             "SELECT 1 FROM erasures WHERE entry_index > ?1 AND id <> ?2",
             [.integer(Int64(clamping: index)), .text(Erasure.moveID)]
@@ -26,7 +26,7 @@ extension StoreReader {
 
     /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
     public func erasedOrRequestIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
-        guard database.hasLevel9Tables else { return [] }
+        guard database.has(.history) else { return [] }
         return try database.rows(
             """
             SELECT id FROM erasures WHERE id >= ?1 UNION SELECT id FROM pending WHERE id >= ?1
@@ -37,7 +37,7 @@ extension StoreReader {
 
     /// Returns a node's latest report, or an empty one if it has made none.
     public func scrubReport(of node: UInt64) throws(StoreError) -> ScrubReport {
-        guard database.hasLevel9Tables else { return ScrubReport() }
+        guard database.has(.history) else { return ScrubReport() }
         return try database.row(
             "SELECT finished, stage, set_aside FROM scrubs WHERE node = ?1", [.integer(Int64(bitPattern: node))]
         ) { row in
@@ -52,6 +52,6 @@ extension StoreReader {
 extension Database {
     /// Returns the log index of the latest erasure, or 0 if there has been none.
     func lastErasure() throws(StoreError) -> UInt64 {
-        hasLevel9Tables ? UInt64(try integer("SELECT coalesce(max(entry_index), 0) FROM erasures")) : 0
+        has(.history) ? UInt64(try integer("SELECT coalesce(max(entry_index), 0) FROM erasures")) : 0
     }
 }

@@ -99,7 +99,7 @@ extension StoreReader {
         lists["pending"] = [pendingSource(now: now)]
         if withSubscriptions, !visibilityScope.isRestricted { lists["subscriptions"] = [subscriptionSource] }
         var standards = ExportSource(.standards)
-        if hasRules {
+        if database.has(.policyEnforcement) {
             standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
             lists["archived_links"]?.append(visible(ExportSource(.archivedLinks), ends))
             lists["link_history"] = [visible(ExportSource(.linkHistory), ends)]
@@ -109,7 +109,7 @@ extension StoreReader {
                 .text(now))
             lists["set_lives"] = [expiries]
         }
-        if hasKeys {
+        if database.has(.accessKeys) {
             lists["signers"] = [signerSource(for: agent)]
             lists["link_signatures"] = [visible(linkSignatureSource, ends)]
         }

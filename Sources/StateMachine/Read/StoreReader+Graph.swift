@@ -153,7 +153,7 @@ extension StoreReader {
     /// Returns the FROM expression for a memory's links, including their earlier validity intervals if it has any. Most
     /// memories have none.
     private func spans(from id: String) throws(StoreError) -> String {
-        guard hasRules else { return "links" }
+        guard database.has(.policyEnforcement) else { return "links" }
         let history = try database.statement("SELECT 1 FROM link_history WHERE source_id = ? LIMIT 1")
         guard try !rows(history, [.text(id)]).isEmpty else { return "links" }
         return """

@@ -41,7 +41,7 @@ extension Database {
     }
 
     fileprivate func passageModels() throws(StoreError) -> [String] {
-        guard hasModelTables else { return [] }
+        guard has(.embeddingModels) else { return [] }
         let next = try statement("SELECT model FROM passages WHERE model > ?1 ORDER BY model LIMIT 1")
         defer { next.reset() }
         var models: [String] = []
@@ -75,7 +75,7 @@ extension Database {
         defer { single.reset() }
         try single.bind(values)
         while try single.step() { body(single.int64(0), [single.withBytes(1) { VectorBytes.floats($0) }]) }
-        guard hasModelTables else { return }
+        guard has(.embeddingModels) else { return }
         let several = try statement("SELECT row, count, vectors FROM passages \(condition)")
         defer { several.reset() }
         try several.bind(values)

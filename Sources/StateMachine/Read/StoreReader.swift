@@ -8,11 +8,6 @@ public struct StoreReader {
     public let appliedIndex: UInt64
     /// The number of row numbers ever allocated, which is an upper bound on the row count.
     let allocatedRowCount: Int64
-    /// Whether the tables of feature level 3 exist.
-    public let hasChanges: Bool
-    /// Whether the tables of feature level 4 exist.
-    let hasRules: Bool
-    let hasKeys: Bool
     /// What this shard knows about its fleet in this state, or nil outside a fleet.
     public let fleet: FleetState?
     /// How far the version clock is ahead of `appliedIndex`.
@@ -50,9 +45,6 @@ public struct StoreReader {
         self.allocatedRowCount = meta.nextRow - 1
         database.schemaVersion = meta.schemaVersion
         database.expireTextTail()
-        self.hasChanges = meta.hasChangeStream
-        self.hasRules = meta.hasLevel4Rules
-        self.hasKeys = meta.hasKeys
         if let published {
             self.fleet = try published.state(in: database, at: meta.applied.index)
         } else {
@@ -95,11 +87,11 @@ public struct StoreReader {
             while try statement.step() { found.append(statement.text(0)) }
             return found
         }
-        let previousNamespaces = database.hasLevel8Tables ? try namespaces(in: .removedIDNamespaces) : []
+        let previousNamespaces = database.has(.mergeAndAuthFixes) ? try namespaces(in: .removedIDNamespaces) : []
         if try (previousNamespaces + namespaces(in: .archive)).contains(where: canRead) { return true }
         // These tables do not record the memory's namespace, so they apply to every API key.
-        var tables: [Table] = hasRules ? [.removedIDs] : []
-        if hasChanges, previousNamespaces.isEmpty { tables.append(.tombstones) }
+        var tables: [Table] = database.has(.policyEnforcement) ? [.removedIDs] : []
+        if database.has(.changeStream), previousNamespaces.isEmpty { tables.append(.tombstones) }
         for table in tables where try !rows(database.statement(table.existsSQL), [.text(id)]).isEmpty { return true }
         return false
     }

@@ -75,7 +75,7 @@ struct RecallContents {
     /// that index is replaced.
     private mutating func readLengths(_ database: Database) throws(StoreError) {
         guard try Meta.read(database).hasWordIndex else { return }
-        let current = database.hasLevel11Tables ? "WHERE id NOT IN (SELECT row FROM memories_fts_tail)" : ""
+        let current = database.has(.externalVectors) ? "WHERE id NOT IN (SELECT row FROM memories_fts_tail)" : ""
         let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize \(current)")
         defer { statement.reset() }
         while try statement.step() {
@@ -122,7 +122,7 @@ struct RecallContents {
                 database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
                 isDoubted: try ModelState(database).droppedIndex > coveredIndex)
         }
-        if database.hasModelTables {
+        if database.has(.embeddingModels) {
             let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1 AND row > 0")
             try all.bind(1, found.model.tag)
             try adopt(all, isDoubted: false)

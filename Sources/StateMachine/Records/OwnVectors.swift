@@ -100,7 +100,7 @@ extension Table {
 
 extension Database {
     func ownVectors(_ version: Int64) throws(StoreError) -> OwnVectors? {
-        guard hasLevel11Tables else { return nil }
+        guard has(.externalVectors) else { return nil }
         return try row("SELECT dimension, vectors FROM record_vectors WHERE version = ?1", [.integer(version)]) { row in
             OwnVectors(stored: row.withBytes(1, VectorBytes.floats), dimension: Int(row.int64(0)))
         }
@@ -108,7 +108,7 @@ extension Database {
 
     /// Returns the `byteCount` of a record's vectors without reading them, or 0 if it has none.
     func ownVectorBytes(_ version: Int64) throws(StoreError) -> Int {
-        guard hasLevel11Tables else { return 0 }
+        guard has(.externalVectors) else { return 0 }
         return try row("SELECT length(vectors) FROM record_vectors WHERE version = ?1", [.integer(version)]) {
             Int($0.int64(0))
         } ?? 0

@@ -70,7 +70,7 @@ public struct RecordTotals: Hashable, Sendable {
     init() {}
 
     init(_ database: Database) throws(StoreError) {
-        guard database.hasLevel10Tables,
+        guard database.has(.records),
             let stored = try database.row("SELECT * FROM record_totals", [], { row in (1...4).map(row.int64) })
         else { return }
         (version, appended, records, bytes) = (stored[0], stored[1], stored[2], stored[3])

@@ -29,7 +29,7 @@ extension ApplyContext {
 extension StoreReader {
     /// Returns the `VectorRow` of each record whose text has no vectors of the model, oldest first.
     public func recordRows(withoutVectorsOf model: String) throws(StoreError) -> [Int64] {
-        guard database.hasLevel10Tables else { return [] }
+        guard database.has(.records) else { return [] }
         return try database.rows(
             """
             SELECT version FROM record_texts

@@ -2,13 +2,13 @@
 /// check for them. A new node serves reads, and may apply memory writes, before its log creates those tables.
 extension Database {
     func hasStandIn(for table: Table) -> Bool {
-        schemaVersion < BaselineSchema.version && Table.ofBaseline.contains { $0.number == table.number }
+        !has(.baseline) && Table.ofBaseline.contains { $0.number == table.number }
     }
 
     /// Prefixes a `SELECT` with an empty common table expression for each absent table that it names. Nothing is
     /// created, so the file and its snapshots stay unchanged, and a write to such a table still fails.
     func withAbsentTablesEmpty(_ sql: String) -> String {
-        guard schemaVersion < BaselineSchema.version, sql.hasPrefix("SELECT") else { return sql }
+        guard !has(.baseline), sql.hasPrefix("SELECT") else { return sql }
         let words = sql.split { !$0.isLetter && $0 != "_" }
         let standIns = Table.ofBaseline.filter { words.contains($0.name[...]) }.map { table in
             let columns = (table.columns + ["rowid"]).map { "NULL AS \($0)" }.joined(separator: ", ")

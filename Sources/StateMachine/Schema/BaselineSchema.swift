@@ -3,16 +3,7 @@
 /// A new store has schema 2, and the entry that raises the cluster to feature level 2 adds the tables of schema 3. That
 /// step is part of the digest, so neither its position in the log nor these definitions may change.
 enum BaselineSchema {
-    static let initialVersion: Int64 = 2
-    static let version: Int64 = 3
-
-    static func version(for featureLevel: UInt16) -> Int64 {
-        featureLevel >= FeatureLevel.baseline ? version : initialVersion
-    }
-
-    static func featureLevel(of schemaVersion: Int64) -> UInt16 {
-        schemaVersion >= version ? FeatureLevel.baseline : FeatureLevel.initial
-    }
+    static let version = SchemaStep.baseline.rawValue
 
     /// Small columns come first: filters and scores are read without touching the overflow pages of content.
     /// `agent_id` and `scope` are computed when a row is written, from its metadata, for filters.

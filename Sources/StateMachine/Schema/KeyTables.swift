@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 5, and the migration that creates them.
+/// The replicated tables of feature level 5, and the statements that create them.
 extension Table {
     /// `body` is an encoded `AccessKey`.
     static let accessKeys = Table(24, "access_keys", key: ["id"], ["body"])
@@ -29,11 +29,4 @@ extension Table {
             signature BLOB NOT NULL, PRIMARY KEY (source_id, target_id, relation)) WITHOUT ROWID
         """,
     ]
-}
-
-extension ApplyContext {
-    func addKeyTables() throws(StoreError) {
-        for definition in Table.keyDefinitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWordIndex ? Schema.keysAndWordsVersion : Schema.keysVersion)
-    }
 }

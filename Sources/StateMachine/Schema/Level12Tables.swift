@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 12, and the migration that creates them.
+/// The replicated tables of feature level 12, and the statements that create them.
 extension Table {
     /// One row in a fleet, and none outside. `body` is an encoded `FleetState`.
     static let fleet = Table(90, "fleet", key: ["one"], ["changed_index", "body"])
@@ -7,11 +7,7 @@ extension Table {
     /// `body` is an encoded `SubtreeRule`.
     static let subtreeRules = Table(105, "subtree_rules", key: ["prefix"], ["body"])
 
-    static let ofLevel12: [Table] =
-        ofMoves + [
-            sites,
-            fleet, settingChanges, subtreeRules,
-        ]
+    static let ofLevel12 = ofMoves + [sites, fleet, settingChanges, subtreeRules]
 
     static let level12Definitions: [String] =
         moveDefinitions + [
@@ -23,15 +19,4 @@ extension Table {
                 one INTEGER PRIMARY KEY CHECK (one = 1), changed_index INTEGER NOT NULL, body BLOB NOT NULL)
             """,
         ]
-}
-
-extension ApplyContext {
-    func addLevel12Tables() throws(StoreError) {
-        for definition in Table.level12Definitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWordIndex ? Schema.level12AndWordsVersion : Schema.level12Version)
-    }
-}
-
-extension Database {
-    var hasLevel12Tables: Bool { schemaVersion >= Schema.level12Version }
 }

@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 4, and the migration that creates them.
+/// The replicated tables of feature level 4, and the statements that create them.
 extension Table {
     /// The expiries that clients set explicitly. A row applies only while its memory has exactly this expiry.
     static let explicitExpiries = Table(19, "set_lives", key: ["memory_id"], ["expires_at"])
@@ -19,7 +19,7 @@ extension Table {
 
     static let ofLevel4 = [explicitExpiries, policySetters, archivedLinks, linkHistory, removedIDs]
 
-    fileprivate static let level4Definitions = [
+    static let level4Definitions = [
         "CREATE TABLE set_lives (memory_id TEXT PRIMARY KEY, expires_at TEXT NOT NULL) WITHOUT ROWID",
         "CREATE TABLE stewards (namespace TEXT PRIMARY KEY, agent_id TEXT NOT NULL) WITHOUT ROWID",
         """
@@ -37,18 +37,4 @@ extension Table {
         """,
         "CREATE TABLE former_ids (id TEXT PRIMARY KEY COLLATE NOCASE) WITHOUT ROWID",
     ]
-}
-
-extension ApplyContext {
-    func addLevel4Tables() throws(StoreError) {
-        for definition in Table.level4Definitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWordIndex ? Schema.level4AndWordsVersion : Schema.level4Version)
-    }
-
-    func setSchemaVersion(_ version: Int64) throws(StoreError) {
-        try database.execute("UPDATE meta SET schema_version = \(version) WHERE one = 1")
-        meta.schemaVersion = version
-        database.schemaVersion = version
-        digest.migrated(to: version)
-    }
 }

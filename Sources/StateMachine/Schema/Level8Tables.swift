@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 8, and the migration that creates them.
+/// The replicated tables of feature level 8, and the statements that create them.
 extension Table {
     /// When an id was last deleted (it has a tombstone) or revived (it has none), and which sender deleted it.
     static let presenceTimes = Table(40, "presence_times", key: ["id"], ["at", "sender"])
@@ -35,15 +35,4 @@ extension Table {
             namespace TEXT NOT NULL, parent TEXT NOT NULL, PRIMARY KEY (namespace, parent)) WITHOUT ROWID
         """,
     ]
-}
-
-extension ApplyContext {
-    func addLevel8Tables() throws(StoreError) {
-        for definition in Table.level8Definitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWordIndex ? Schema.level8AndWordsVersion : Schema.level8Version)
-    }
-}
-
-extension Database {
-    var hasLevel8Tables: Bool { schemaVersion >= Schema.level8Version }
 }

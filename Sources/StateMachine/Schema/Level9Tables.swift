@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 9, and the migration that creates them.
+/// The replicated tables of feature level 9, and the statements that create them.
 extension Table {
     /// `changes` with the columns that level 9 adds: the subject's title, and the two `Change.Place` values.
     static let placedChanges = Table(
@@ -12,7 +12,11 @@ extension Table {
 
     static let ofLevel9 = [retention, erasures, scrubs] + ofLeases
 
-    static let level9Definitions = [
+    static let level9Definitions: [String] =
+        placeColumns.map { "ALTER TABLE changes ADD COLUMN \($0) TEXT" } + historyDefinitions + leaseDefinitions
+
+    private static let historyDefinitions = [
+        Change.Place.backfillSQL,
         """
         CREATE TABLE retention (
             one INTEGER PRIMARY KEY CHECK (one = 1), history_seconds INTEGER NOT NULL, audit_seconds INTEGER NOT NULL,
@@ -34,18 +38,4 @@ extension Table {
         "CREATE INDEX pending_title ON pending (namespace, title)",
         "CREATE INDEX pending_decided ON pending (decided_at) WHERE status <> 'pending'",
     ]
-}
-
-extension ApplyContext {
-    func addLevel9Tables() throws(StoreError) {
-        for column in Table.placeColumns { try database.execute("ALTER TABLE changes ADD COLUMN \(column) TEXT") }
-        try database.execute(Change.Place.backfillSQL)
-        for definition in Table.level9Definitions + Table.leaseDefinitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWordIndex ? Schema.level9AndWordsVersion : Schema.level9Version)
-        try removeEarlierCopies()
-    }
-}
-
-extension Database {
-    var hasLevel9Tables: Bool { schemaVersion >= Schema.level9Version }
 }

@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 6, and the migration that creates them.
+/// The replicated tables of feature level 6, and the statements that create them.
 ///
 /// The migration moves no rows. A vector in the `vectors` table stays there and counts as the first passage of its
 /// memory.
@@ -29,11 +29,6 @@ extension Table {
 }
 
 extension ApplyContext {
-    func addModelTables() throws(StoreError) {
-        for definition in Table.modelDefinitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWordIndex ? Schema.modelsAndWordsVersion : Schema.modelsVersion)
-    }
-
     func writeModelChoice() throws(StoreError) {
         let dropped = Value.integer(Int64(bitPattern: models.droppedIndex))
         try put(.modelChoice, [.integer(1), .optional(models.current), .optional(models.next), dropped])
@@ -42,8 +37,4 @@ extension ApplyContext {
         }
         models.external = models.external.filter { models.isChosen($0.tag) }
     }
-}
-
-extension Database {
-    var hasModelTables: Bool { schemaVersion >= Schema.modelsVersion }
 }

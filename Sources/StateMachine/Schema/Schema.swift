@@ -4,39 +4,13 @@
 /// (docs/internals/decisions/002-sqlite-c-api.md).
 enum Schema {
     /// The lowest supported version. The version is stored in `meta`, and a database outside `versionMin...version` is
-    /// refused. A new store starts at this version and is migrated by the log (`Migration`).
-    static let versionMin = BaselineSchema.initialVersion
-    /// This version adds the tables of feature level 3.
-    static let changesVersion: Int64 = 4
+    /// refused. A new store starts at this version and is migrated by the log (`SchemaStep`).
+    static let versionMin = SchemaStep.initial.rawValue
     /// This version adds the word index, a full-text index that splits words in every writing system, and has all rows
     /// in the format of feature level 3 (`RowMigration.swift`).
     static let wordsVersion: Int64 = 5
-    /// The tables of feature level 4 can be added before or after the word index is complete, so they raise the version
-    /// from 4 to 6, or from 5 to 7.
-    static let level4Version: Int64 = 6
-    static let level4AndWordsVersion: Int64 = 7
-    /// The tables of feature level 5 raise the version from 6 to 8, or from 7 to 9.
-    static let keysVersion: Int64 = 8
-    static let keysAndWordsVersion: Int64 = 9
-    /// The tables of feature level 6 raise the version from 8 to 10, or from 9 to 11.
-    static let modelsVersion: Int64 = 10
-    static let modelsAndWordsVersion: Int64 = 11
-    /// The tables of feature level 8 raise the version from 10 to 12, or from 11 to 13.
-    static let level8Version: Int64 = 12
-    static let level8AndWordsVersion: Int64 = 13
-    /// The tables of feature level 9 raise the version from 12 to 14, or from 13 to 15.
-    static let level9Version: Int64 = 14
-    static let level9AndWordsVersion: Int64 = 15
-    /// The tables of feature level 10 raise the version from 14 to 16, or from 15 to 17.
-    static let level10Version: Int64 = 16
-    static let level10AndWordsVersion: Int64 = 17
-    /// The tables of feature level 11 raise the version from 16 to 18, or from 17 to 19.
-    static let level11Version: Int64 = 18
-    static let level11AndWordsVersion: Int64 = 19
-    /// The tables of feature level 12 raise the version from 18 to 20, or from 19 to 21.
-    static let level12Version: Int64 = 20
-    static let level12AndWordsVersion: Int64 = 21
-    static let version = level12AndWordsVersion
+    /// The highest supported version: that of the last step, with the word index.
+    static let version = (SchemaStep.allCases.last ?? .initial).rawValue + 1
     /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
     /// more per commit.
     static let pageBytes = 4096
@@ -122,40 +96,8 @@ struct Meta: Hashable {
             nextRow: statement.int64(4), schemaVersion: statement.int64(5))
     }
 
-    /// Whether the tables of feature level 3, including the change stream, exist.
-    var hasChangeStream: Bool { schemaVersion >= Schema.changesVersion }
     /// Whether the full-text index is the word index. From `wordsVersion` on, the odd versions have it.
     var hasWordIndex: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
-    /// Whether the apply rules of feature level 4 (`FeatureLevel.policyEnforcement`) are in force.
-    var hasLevel4Rules: Bool { schemaVersion >= Schema.level4Version }
-    var hasKeys: Bool { schemaVersion >= Schema.keysVersion }
-    var hasModels: Bool { schemaVersion >= Schema.modelsVersion }
-    /// Whether the apply rules of feature level 8 (`FeatureLevel.mergeAndAuthFixes`) are in force.
-    var hasLevel8Rules: Bool { schemaVersion >= Schema.level8Version }
-    /// Whether the apply rules of feature level 9 (`FeatureLevel.history`) are in force.
-    var hasLevel9Rules: Bool { schemaVersion >= Schema.level9Version }
-    /// Whether the apply rules of feature level 10 (`FeatureLevel.records`) are in force.
-    var hasLevel10Rules: Bool { schemaVersion >= Schema.level10Version }
-    /// Whether the apply rules of feature level 11 (`FeatureLevel.externalVectors`) are in force.
-    var hasLevel11Rules: Bool { schemaVersion >= Schema.level11Version }
-    /// Whether the apply rules of feature level 12 (`FeatureLevel.fleet`) are in force.
-    var hasLevel12Rules: Bool { schemaVersion >= Schema.level12Version }
-    /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
-    /// cases where ai-memory v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries
-    /// must still replay to the same rows.
-    var hasLevel3Rules: Bool { hasChangeStream }
-    /// The highest feature level whose commands can be applied with this schema.
-    var featureLevel: UInt16 {
-        if hasLevel12Rules { return FeatureLevel.fleet }
-        if hasLevel11Rules { return FeatureLevel.externalVectors }
-        if hasLevel10Rules { return FeatureLevel.records }
-        if hasLevel9Rules { return FeatureLevel.history }
-        if hasLevel8Rules { return FeatureLevel.mergeAndAuthFixes }
-        if hasModels { return FeatureLevel.embeddingModels }
-        if hasKeys { return FeatureLevel.accessKeys }
-        if hasLevel4Rules { return FeatureLevel.policyEnforcement }
-        return hasChangeStream ? FeatureLevel.changeStream : BaselineSchema.featureLevel(of: schemaVersion)
-    }
 
     private static func readConfiguration(_ database: Database) throws(StoreError) -> StoredConfiguration? {
         let statement = try database.statement("SELECT entry_index, bytes FROM configuration")

@@ -1,4 +1,4 @@
-/// Describes a replicated table: its name, columns and key. This file lists the tables of feature level 2.
+/// Describes a replicated table: its name, columns and key. This file lists the tables up to feature level 2.
 ///
 /// Rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those update the digest.
 struct Table: Sendable {
@@ -27,6 +27,16 @@ struct Table: Sendable {
         existsSQL = "SELECT 1 FROM \(name) WHERE \(condition)"
         removeSQL = "DELETE FROM \(name) WHERE \(condition)"
     }
+
+    /// The tables of a new store. They have their own statements and digest entries, so only their keys are listed.
+    static let ofNewStore = [
+        Table(0, "configuration", key: ["one"], []),
+        Table(0, "meta", key: ["one"], []),
+        Table(0, "memories", key: ["row"], []),
+        Table(0, "registers", key: ["key"], []),
+        sessions,
+    ]
+    static let sessions = Table(99, "sessions", key: ["number"], [])
 
     static let links = Table(
         1, "links", key: ["source_id", "target_id", "relation"],
@@ -64,17 +74,8 @@ struct Table: Sendable {
     /// The key columns as a comma-separated list, for ORDER BY.
     var key: String { columns.prefix(keyCount).joined(separator: ", ") }
 
-    /// The key columns of every replicated table by table name, for comparing whole stores.
-    static let keys: [String: String] = {
-        var keys = [
-            "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
-        ]
-        let levels = [
-            ofBaseline, ofChanges, ofLevel4, ofKeys, ofModels, ofLevel8, ofLevel9, ofLevel10, ofLevel11, ofLevel12,
-        ]
-        for table in levels.joined() { keys[table.name] = table.key }
-        return keys
-    }()
+    /// Every replicated table of this build.
+    static let all = SchemaStep.allCases.flatMap(\.definition.tables)
 }
 
 /// A column value to bind to a statement.

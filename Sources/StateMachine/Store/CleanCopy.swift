@@ -24,7 +24,7 @@ struct CleanCopy {
         try target.execute("BEGIN")
         for object in objects { try target.execute(object.definition) }
         // The new index will be complete, so its journal starts empty.
-        if try Meta.read(source).hasLevel11Rules { try target.execute(TextIndexChanges.journalDefinition) }
+        if try Meta.read(source).has(.externalVectors) { try target.execute(TextIndexChanges.journalDefinition) }
         for table in objects where table.isTable && table.name != Self.textIndex { try copyRows(table.name, check) }
         try source.execute("COMMIT")
         try buildTextIndex(check)

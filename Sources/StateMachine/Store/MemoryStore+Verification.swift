@@ -28,8 +28,8 @@ extension MemoryStore {
 
     private func indexProblems(_ database: Database) throws(StoreError) -> [String] {
         var found = try database.textIndexProblems()
-        if database.hasModelTables {
-            let records = database.hasLevel10Tables ? "UNION ALL SELECT -version FROM record_texts" : ""
+        if database.has(.embeddingModels) {
+            let records = database.has(.records) ? "UNION ALL SELECT -version FROM record_texts" : ""
             let left = try database.integer(
                 "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories \(records))")
             if left > 0 { found.append("\(left) rows of passages belong to no memory or record") }
@@ -66,7 +66,7 @@ extension MemoryStore {
         try withWriteConnection { database throws(StoreError) in
             var line = ByteWriter(capacity: 4096)
             for table in try tables(of: database) {
-                guard let key = Table.keys[table] else {
+                guard let key = Table.all.first(where: { $0.name == table })?.key else {
                     throw StoreError(doing: "read the whole store", message: "table \(table) is unknown to this build")
                 }
                 let rows = try database.statement("SELECT * FROM \(table) ORDER BY \(key)")

@@ -61,7 +61,7 @@ extension StoreReader {
     /// Whether a `CollectRecordsCommand` has work to do.
     /// - Parameter now: the current time, or nil to disregard expired records.
     public func hasRecordsToCollect(at now: Int64?) throws(StoreError) -> Bool {
-        guard database.hasLevel10Tables else { return false }
+        guard database.has(.records) else { return false }
         return try database.row(
             "SELECT 1 FROM record_sweeps UNION ALL SELECT 1 FROM records WHERE expires_at <= ?1",
             [.integer(fleet?.isMoving == true ? .min : now ?? .min)]

@@ -76,16 +76,18 @@ extension ApplyContext {
         }
         guard try memory(id: command.id) == nil else { return .idTaken(id: command.id) }
         var memory = Consolidation.memory(command, of: sources.map(\.memory), version: version)
-        if meta.hasLevel4Rules { memory.metadata = Authorship.metadata(ofSummary: memory, of: sources.map(\.memory)) }
+        if meta.has(.policyEnforcement) {
+            memory.metadata = Authorship.metadata(ofSummary: memory, of: sources.map(\.memory))
+        }
         guard memory.metadata.utf8.count <= ApplyLimits.metadataBytesMax else {
             return .refused(.metadataTooLarge, detail: "\(memory.metadata.utf8.count)")
         }
-        let tagsMax = meta.hasLevel4Rules ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
+        let tagsMax = meta.has(.policyEnforcement) ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
         guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
         for source in sources {
             // Federation peers receive a deletion, as they do from ai-memory v0.6.3. The local archive keeps the source
             // recoverable.
-            if meta.hasLevel4Rules {
+            if meta.has(.policyEnforcement) {
                 try saveToArchive(source.memory, reason: ArchiveInfo.consolidatedReason, at: command.at)
             }
             try archiveLinks(of: source.memory.id)

@@ -62,7 +62,7 @@ extension ApplyContext {
         }
         // Votes are case-insensitive, so a name that differs only in case is the same agent.
         let isOwn = row.requestedBy.utf8.map(ASCIIFold.lowercased) == command.caller.utf8.map(ASCIIFold.lowercased)
-        if meta.hasLevel4Rules, isOwn { return .refused(.ownRequest, detail: command.caller) }
+        if meta.has(.policyEnforcement), isOwn { return .refused(.ownRequest, detail: command.caller) }
         if approvers.areJoint { return try vote(&row, among: approvers, command) }
         if let quorum = approvers.quorum { return try vote(&row, quorum: quorum, command) }
         return try approve(&row, by: command.caller, command)
@@ -70,13 +70,15 @@ extension ApplyContext {
 
     /// Whether the action clones a memory into an ancestor namespace and waits for that namespace's approver.
     private func waitsAtTarget(_ row: PendingRow) throws(StoreError) -> Bool {
-        guard meta.hasLevel4Rules, case .promote(let promotion) = try row.request().command.action else { return false }
+        guard meta.has(.policyEnforcement), case .promote(let promotion) = try row.request().command.action else {
+            return false
+        }
         return promotion.toNamespace.hasSameBytes(as: row.namespace)
     }
 
     /// Returns the current namespace of the action's target memory.
     private func namespace(of row: PendingRow) throws(StoreError) -> String {
-        guard meta.hasLevel3Rules, let id = row.memoryID else { return row.namespace }
+        guard meta.has(.changeStream), let id = row.memoryID else { return row.namespace }
         return try memory(id: id)?.memory.namespace ?? row.namespace
     }
 
@@ -88,7 +90,7 @@ extension ApplyContext {
         var votes = PendingVotes.decode(row.approvals)
         if votes.contains(where: { $0.agentID.hasSameBytes(as: voter) }) {
             // The quorum may have been lowered since the last vote, in which case the existing votes are enough.
-            if meta.hasLevel3Rules, votes.count >= quorum {
+            if meta.has(.changeStream), votes.count >= quorum {
                 return try approve(&row, by: voter, command)
             }
             return .voted(votes: votes.count, quorum: quorum)
@@ -140,11 +142,11 @@ extension ApplyContext {
             let holder = try titleHolder(store.namespace, store.title, at: command.at)
             guard condition.holds(for: holder) else { return .refused(.conditionFailed, detail: condition.text) }
         }
-        if meta.hasLevel3Rules, !isFromPeer { try preserveChanges(since: row, queued.action, at: command.at) }
+        if meta.has(.changeStream), !isFromPeer { try preserveChanges(since: row, queued.action, at: command.at) }
         switch try execute(queued.action, of: queued.caller, command, asOf: isFromPeer ? row.requestedAt : nil) {
         case .stored(let id, _, _), .deleted(let id), .promoted(let id): memoryID = id
         case .updated(let memory): memoryID = memory.id
-        case .notFound where meta.hasLevel4Rules && !isFromPeer:
+        case .notFound where meta.has(.policyEnforcement) && !isFromPeer:
             return .refused(.memoryMissing, detail: row.memoryID ?? "")
         case .notFound: memoryID = row.memoryID ?? ""
         case .versionConflict(let current):
@@ -158,7 +160,7 @@ extension ApplyContext {
         row.decidedBy = decider
         row.decidedAt = command.at
         // `row` was read before the deletion removed the memory's title from its requests.
-        if meta.hasLevel9Rules, row.action == .delete, try !isArchived(memoryID) { row = try row.withoutText() }
+        if meta.has(.history), row.action == .delete, try !isArchived(memoryID) { row = try row.withoutText() }
         try update(.pending, row.values)
         caller = command.caller
         try record(.decided, id: row.id, other: row.namespace, detail: row.status)
@@ -167,7 +169,7 @@ extension ApplyContext {
 
     /// Whether a queued store is the revert of a removed memory. Any other store has an id that was never used.
     private func isRevert(_ store: StoreCommand) throws(StoreError) -> Bool {
-        guard meta.hasLevel9Rules, try memory(id: store.id) == nil else { return false }
+        guard meta.has(.history), try memory(id: store.id) == nil else { return false }
         if try hasTombstone(store.id) { return true }
         if try isArchived(store.id) { return true }
         return try database.lastWrite(of: store.id) != nil
@@ -233,7 +235,7 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         switch action {
         case .store(var store):
-            if meta.hasLevel3Rules {
+            if meta.has(.changeStream) {
                 store.expiresAt = Self.shifted(store.expiresAt, from: store.at, to: command.at)
             }
             if try !isRevert(store) || peerRequestTime != nil { store.id = command.freshID }
@@ -245,7 +247,7 @@ extension ApplyContext {
             if let refusal = try refusal(ofSigning: store, isSent: false) { return refusal }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
-            let checksVersion = meta.hasLevel3Rules
+            let checksVersion = meta.has(.changeStream)
             return try self.delete(
                 DeleteCommand(id: delete.id, expectedVersion: checksVersion ? delete.expectedVersion : nil))
         case .promote(var promote):

@@ -54,7 +54,7 @@ extension ApplyContext {
         let existing = try memory(equivalentTo: command.namespace, command.name)?.memory
         if let existing, existing.metadataObject["kind"]?.stringValue != EntityRow.kind {
             // A memory with aliases is still an entity, even if its metadata was overwritten.
-            guard meta.hasLevel4Rules, try !aliases(of: existing.id).isEmpty else {
+            guard meta.has(.policyEnforcement), try !aliases(of: existing.id).isEmpty else {
                 return .refused(.notAnEntity, detail: existing.id)
             }
         }

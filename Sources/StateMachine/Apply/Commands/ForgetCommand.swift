@@ -88,7 +88,7 @@ extension ApplyContext {
         }
         if let namespace = command.namespace {
             require("namespace =", .text(namespace))
-        } else if meta.hasLevel4Rules {
+        } else if meta.has(.policyEnforcement) {
             require("\(MessageRow.isNotMessageSQL) AND namespace <>", .text(AgentRow.namespace))
         }
         if let tier = command.tier { require("tier =", .integer(Int64(tier.rawValue))) }
@@ -141,7 +141,7 @@ extension ApplyContext {
     private func textQuery(_ pattern: String) -> PhraseQuery {
         var text = pattern
         var join = FullTextQuery.Join.any
-        if meta.hasLevel4Rules {
+        if meta.has(.policyEnforcement) {
             // Search drops the words "not" and "or". Quoting keeps them, so that "not approved" does not match every
             // approved memory.
             let words = pattern.unicodeScalars.split { $0.properties.isWhitespace }

@@ -174,7 +174,7 @@ extension ApplyContext {
         }
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
-        if meta.hasLevel4Rules { options.write(to: &bytes) }
+        if meta.has(.policyEnforcement) { options.write(to: &bytes) }
         auth.permit?.token?.write(to: &bytes)
         try insert(
             .pending,

@@ -82,6 +82,7 @@ extension ApplyContext {
         try database.execute("ALTER TABLE memories_next RENAME TO memories_fts")
         // Each schema version without the word index is followed by the same schema with it.
         try setSchemaVersion(meta.schemaVersion + 1)
+        digest.migrated(to: meta.schemaVersion)
         try findTextIndexes()
     }
 

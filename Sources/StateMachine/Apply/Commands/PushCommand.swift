@@ -95,7 +95,7 @@ extension ApplyContext {
         origin = source
         defer { origin = nil }
         var report = PushReport()
-        if meta.hasLevel8Rules {
+        if meta.has(.mergeAndAuthFixes) {
             var merge = PeerMerge(command, in: self)
             report = try merge.run()
         } else {
@@ -124,7 +124,7 @@ extension ApplyContext {
     private func mergeMnemeOnlyItems(_ command: PushCommand, _ report: inout PushReport) throws(StoreError) {
         for key in command.unlinks where try unlink(key) { report.changed += 1 }
         for invalidation in command.invalidations {
-            if meta.hasLevel4Rules, invalidation.validUntil.hasSameBytes(as: LinkKey.openEnd) {
+            if meta.has(.policyEnforcement), invalidation.validUntil.hasSameBytes(as: LinkKey.openEnd) {
                 if try reopen(invalidation.key, at: command.at) { report.changed += 1 }
                 continue
             }
@@ -141,7 +141,7 @@ extension ApplyContext {
     func mergeDeletionOfAbsent(_ id: String, _ report: inout PushReport) throws(StoreError) {
         report.noop += 1
         if let info = try database.archiveInfo(id) {
-            guard info.isFromPeer || info.isMerged && meta.hasLevel8Rules else { return }
+            guard info.isFromPeer || info.isMerged && meta.has(.mergeAndAuthFixes) else { return }
             // The peer restored the memory and then deleted it, so the archived copy must be removed here too.
             let memory = try archivedRow(id)?.memory
             try remove(.archive, key: [.text(id)])
@@ -202,7 +202,9 @@ extension ApplyContext {
             requestedBy: request.caller, requestedAt: request.at, status: pushed.status, decidedBy: pushed.decidedBy,
             decidedAt: pushed.decidedAt, approvals: PendingVotes.encode(votes))
         // A peer's copy of a request lacks its `CommandOptions`, so keep the locally stored command.
-        if meta.hasLevel4Rules, let known, known.action == row.action, known.payload.hasSameBytes(as: row.payload) {
+        if meta.has(.policyEnforcement), let known, known.action == row.action,
+            known.payload.hasSameBytes(as: row.payload)
+        {
             row.command = known.command
         }
         report.pendings += 1

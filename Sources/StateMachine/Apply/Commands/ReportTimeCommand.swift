@@ -40,7 +40,7 @@ extension ApplyContext {
             // Before the first agreement any clock could move the store's time, so the ages of all stored outcomes are
             // unknown.
             try restampOutcomes(from: isFirst ? .min : earlier)
-            if meta.hasLevel8Rules, Timestamp.difference(earlier, logTime) > AgreedTime.aheadNanosecondsMax {
+            if meta.has(.mergeAndAuthFixes), Timestamp.difference(earlier, logTime) > AgreedTime.aheadNanosecondsMax {
                 try reinstateUnexpired()
             }
         }

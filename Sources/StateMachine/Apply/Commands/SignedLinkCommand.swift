@@ -41,7 +41,9 @@ public struct SignedLinkCommand: CommandDefinition {
 
 extension StoreReader {
     func withSignatures(_ links: [Link]) throws(StoreError) -> [Link] {
-        guard hasKeys, !links.isEmpty, try database.integer("SELECT EXISTS (SELECT 1 FROM link_signatures)") == 1 else {
+        guard database.has(.accessKeys), !links.isEmpty,
+            try database.integer("SELECT EXISTS (SELECT 1 FROM link_signatures)") == 1
+        else {
             return links
         }
         let statement = try database.statement(

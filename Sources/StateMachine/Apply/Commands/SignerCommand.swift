@@ -84,12 +84,12 @@ extension Signer {
 extension StoreReader {
     /// Returns the signer with this name, even if it is revoked.
     public func signer(named name: String) throws(StoreError) -> Signer? {
-        hasKeys ? try Signer.named(name, in: database) : nil
+        database.has(.accessKeys) ? try Signer.named(name, in: database) : nil
     }
 
     /// Returns all signers, including revoked ones, ordered by name.
     public func signers() throws(StoreError) -> [Signer] {
-        guard hasKeys else { return [] }
+        guard database.has(.accessKeys) else { return [] }
         let statement = try database.statement("SELECT name, public_key, revoked FROM signers ORDER BY name")
         defer { statement.reset() }
         var found: [Signer] = []

@@ -55,7 +55,7 @@ extension ApplyContext {
     /// Fills in the memory, parent and policy that the request omits from the existing standard, so that they stay
     /// unchanged.
     private func completed(_ sent: StandardCommand) throws(StoreError) -> StandardCommand {
-        guard meta.hasLevel4Rules, let existing = try standard(of: sent.namespace) else { return sent }
+        guard meta.has(.policyEnforcement), let existing = try standard(of: sent.namespace) else { return sent }
         var command = sent
         command.memoryID = sent.memoryID ?? existing.memoryID
         command.parent = sent.parent ?? existing.parent
@@ -97,11 +97,11 @@ extension ApplyContext {
         try setPolicy(command, on: memory.id)
         var parent = command.parent
         if parent == nil { parent = try detectedParent(of: command.namespace) }
-        if meta.hasLevel3Rules, let row = try self.memory(id: memory.id) {
+        if meta.has(.changeStream), let row = try self.memory(id: memory.id) {
             try makePermanent(row, at: command.at)
         }
         try bindStandard(command.namespace, to: memory.id, parent: parent, at: command.at)
-        if meta.hasLevel4Rules, wasOpen {
+        if meta.has(.policyEnforcement), wasOpen {
             try removeIfPresent(.policySetters, key: [.text(command.namespace)])
             if let caller { try insert(.policySetters, [.text(command.namespace), .text(caller)]) }
         }

@@ -17,7 +17,7 @@ struct StoreBatchCommand: CommandDefinition {
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         // From feature level 3 on, policies apply to batches just as they do to single stores.
-        let isGoverned = context.meta.hasLevel3Rules
+        let isGoverned = context.meta.has(.changeStream)
         var outcomes: [Outcome] = []
         outcomes.reserveCapacity(stores.count)
         for store in stores {

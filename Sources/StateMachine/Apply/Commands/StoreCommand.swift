@@ -86,13 +86,13 @@ extension ApplyContext {
         }
         guard hasPolicies || needsAuthorization else { return try store(command) }
         let author = MetadataFields(metadata: command.metadata).agentID
-        let agent = (meta.hasLevel4Rules ? caller ?? author : author ?? caller) ?? ""
+        let agent = (meta.has(.policyEnforcement) ? caller ?? author : author ?? caller) ?? ""
         switch try evaluate(command, in: command.namespace, by: agent) {
         case .allow: return try store(author == nil ? withCallerAsAuthor(command) : command)
         case .deny(let reason): return .denied(reason: reason)
         case .queue:
             return .denied(
-                reason: meta.hasLevel3Rules
+                reason: meta.has(.changeStream)
                     ? "governance: what needs approval has to be stored by itself"
                     : "governance: approval needs a newer build on the node that was asked")
         }
@@ -101,7 +101,7 @@ extension ApplyContext {
     /// Sets the caller as the author if the namespace has a policy. A bulk store names no author, and a policy cannot
     /// protect a memory without one.
     private func withCallerAsAuthor(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
-        guard meta.hasLevel4Rules, let caller, try !policies(over: sent.namespace).isEmpty else { return sent }
+        guard meta.has(.policyEnforcement), let caller, try !policies(over: sent.namespace).isEmpty else { return sent }
         var command = sent
         var metadata = MetadataFields.object(sent.metadata) ?? JSONObject()
         metadata["agent_id"] = .string(caller)
@@ -113,7 +113,7 @@ extension ApplyContext {
     func store(_ command: StoreCommand) throws(StoreError) -> Outcome {
         var command = command
         var held = try memory(equivalentTo: command.namespace, command.title)
-        if meta.hasLevel4Rules, let old = held?.memory {
+        if meta.has(.policyEnforcement), let old = held?.memory {
             let hasExpired = try isExpired(old, at: command.at)
             if hasExpired || MessageRow.isInbox(command.namespace), try row(id: command.id) == nil {
                 try freeTitle(command.namespace, command.title, at: command.at)
@@ -125,7 +125,7 @@ extension ApplyContext {
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
         let memory = command.memory(version: version)
         // A revert stores a deleted memory under its own id.
-        if meta.hasLevel9Rules { try revive(memory.id) }
+        if meta.has(.history) { try revive(memory.id) }
         try insert(memory)
         if options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(memory) }
         return .stored(id: memory.id, version: memory.version, created: true)
@@ -133,7 +133,7 @@ extension ApplyContext {
 
     private func store(_ command: StoreCommand, over existing: MemoryRow) throws(StoreError) -> Outcome {
         var merged = merge(command, into: existing.memory)
-        if meta.hasLevel4Rules { merged.expiresAt = try expiryAfterStore(command, over: existing.memory) }
+        if meta.has(.policyEnforcement) { merged.expiresAt = try expiryAfterStore(command, over: existing.memory) }
         if options.replacesRank {
             merged.priority = command.priority
             merged.confidence = command.confidence
@@ -154,18 +154,18 @@ extension ApplyContext {
         merged.tier = Tier.merged(existing: existing.tier, incoming: command.tier)
         let eitherLong = existing.tier == .long || command.tier == .long
         merged.expiresAt = eitherLong ? nil : command.expiresAt ?? existing.expiresAt
-        if meta.hasLevel3Rules, command.expiresAt == nil, let over = existing.expiresAt,
+        if meta.has(.changeStream), command.expiresAt == nil, let over = existing.expiresAt,
             !Timestamp.isLater(over, than: command.at)
         {
             // Do not carry over an expiry that has already passed, or the new content would never be visible.
             merged.expiresAt = nil
         }
         merged.metadata = MetadataFields.keepingAgent(of: existing.metadata, in: command.metadata)
-        if meta.hasLevel3Rules {
+        if meta.has(.changeStream) {
             merged.metadata = MetadataFields.keepingPolicy(of: existing.metadata, in: merged.metadata)
         }
         merged.version = version
-        if meta.hasLevel4Rules {
+        if meta.has(.policyEnforcement) {
             let writer = caller ?? MetadataFields(metadata: command.metadata).agentID
             merged.metadata = Authorship.metadata(of: merged, over: existing, by: writer)
         }

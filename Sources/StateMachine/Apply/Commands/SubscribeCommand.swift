@@ -58,7 +58,7 @@ public struct SubscribeCommand: CommandDefinition {
 
 extension ApplyContext {
     var subscriptionsMax: Int64 {
-        meta.hasLevel8Rules ? Int64(ApplyLimits.subscriptions.capacity) : ApplyLimits.legacySubscriptionsMax
+        meta.has(.mergeAndAuthFixes) ? Int64(ApplyLimits.subscriptions.capacity) : ApplyLimits.legacySubscriptionsMax
     }
 
     /// - Returns: nil when the agent may add a subscription.
@@ -67,7 +67,7 @@ extension ApplyContext {
         let limit = ApplyLimits.subscriptions
         let total = Int(subscriptionsCount)
         // Skip the query unless even an agent that held every subscription would have used up its share.
-        guard meta.hasLevel8Rules, limit.available(held: total, total: total) == 0 else { return nil }
+        guard meta.has(.mergeAndAuthFixes), limit.available(held: total, total: total) == 0 else { return nil }
         let counts = try rows("SELECT created_by, count(*) FROM subscriptions GROUP BY 1", []) {
             (owner: $0.text(0), count: Int($0.int64(1)))
         }

@@ -51,7 +51,7 @@ extension ApplyContext {
             func touched(mayPromote: Bool) -> (row: TouchedColumns, promotedOrRaised: Bool) {
                 TouchRule.touched(
                     before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
-                    hasLevel3Rules: meta.hasLevel3Rules, mayPromote: mayPromote)
+                    hasLevel3Rules: meta.has(.changeStream), mayPromote: mayPromote)
             }
             var (after, promotedOrRaised) = touched(mayPromote: true)
             if promotedOrRaised, try !mayPromoteByRecall(id) { (after, promotedOrRaised) = touched(mayPromote: false) }
@@ -62,7 +62,7 @@ extension ApplyContext {
                 after.updatedAt = old.updatedAt
             }
             if after.tier != old.tier { try recordPromotion(id, &after, over: old) }
-            if meta.hasLevel11Rules, after.tier == old.tier, concernsFeed(after, over: old) {
+            if meta.has(.externalVectors), after.tier == old.tier, concernsFeed(after, over: old) {
                 try record(.recalled, id: id)
             }
             try write(after, row: before.row, whole: promotedOrRaised)
@@ -80,7 +80,7 @@ extension ApplyContext {
 
     /// A recall raises tier and priority only if its caller could promote the memory without approval.
     private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
-        guard meta.hasLevel8Rules else { return true }
+        guard meta.has(.mergeAndAuthFixes) else { return true }
         // A recall served below feature level 8 gives its touch no credential, so the caller's permissions are unknown.
         if auth.credential == nil, keys.mode == .required { return false }
         guard needsAuthorization, let memory = try memory(id: id)?.memory else { return true }
@@ -103,7 +103,7 @@ extension ApplyContext {
         guard changeCounters != nil else { return }
         after.updatedAt = later(after.updatedAt, than: before.updatedAt)
         let memory = try memory(id: id)?.memory
-        let detail = meta.hasLevel9Rules ? Change.promotedByRecall : nil
+        let detail = meta.has(.history) ? Change.promotedByRecall : nil
         try record(.stored, id: id, other: memory?.namespace, detail: detail, before: memory)
     }
 

@@ -40,7 +40,7 @@ extension ApplyContext {
                 ) { Subscription($0) }
             }
         guard let found, denialReason(forActingAs: found.createdBy) == nil else { return .notFound }
-        if meta.hasKeys { try removeIfPresent(.keySubscriptions, key: [.text(found.id)]) }
+        if meta.has(.accessKeys) { try removeIfPresent(.keySubscriptions, key: [.text(found.id)]) }
         let waiting = try rows(
             "SELECT number FROM deliveries WHERE subscription_id = ?1 ORDER BY number", [.text(found.id)]
         ) { $0.int64(0) }

@@ -119,7 +119,7 @@ extension ApplyContext {
         {
             return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: other.memory.id)
         }
-        if !meta.hasLevel9Rules, let refusal = try refusal(ofMoving: existing.memory, to: updated.namespace) {
+        if !meta.has(.history), let refusal = try refusal(ofMoving: existing.memory, to: updated.namespace) {
             return refusal
         }
         updated.content = command.content ?? updated.content
@@ -127,21 +127,23 @@ extension ApplyContext {
         updated.priority = command.priority ?? updated.priority
         updated.confidence = command.confidence ?? updated.confidence
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
-        let signature = meta.hasKeys ? command.signature : nil
+        let signature = meta.has(.accessKeys) ? command.signature : nil
         if let refusal = try sign(&updated, with: signature?.value, over: existing.memory) { return refusal }
         if let expiry = command.expiresAt, try !echoesExpiry(command, of: existing.memory) {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
             try recordExplicitExpiry(updated)
-        } else if meta.hasLevel4Rules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
+        } else if meta.has(.policyEnforcement), let tier = command.tier,
+            tier == .long || updated.tier != existing.memory.tier
+        {
             updated.expiresAt = try extendedExpiry(
                 of: existing.memory, requestedTier: tier, defaultExpiry: options.tierDefaultExpiry)
         }
         if let metadata = command.metadata, signature?.keepsMetadata != true {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
             updated.metadata =
-                meta.hasLevel3Rules ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
+                meta.has(.changeStream) ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
         }
-        if meta.hasLevel4Rules {
+        if meta.has(.policyEnforcement) {
             updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller)
         }
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
@@ -153,7 +155,7 @@ extension ApplyContext {
 
     /// Whether the client sent back the default expiry that it read, which does not set an explicit one.
     func echoesExpiry(_ command: UpdateCommand, of memory: Memory) throws(StoreError) -> Bool {
-        guard meta.hasLevel4Rules, command.expiresAt.hasSameBytes(as: memory.expiresAt) else { return false }
+        guard meta.has(.policyEnforcement), command.expiresAt.hasSameBytes(as: memory.expiresAt) else { return false }
         return try !hasExplicitExpiry(id: memory.id, expiry: memory.expiresAt)
     }
 
@@ -178,7 +180,7 @@ extension ApplyContext {
     /// Checks a move to another namespace as a store there. Below feature level 9 an update cannot be queued, so a move
     /// that needs approval is denied.
     private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
-        guard meta.hasLevel3Rules, hasPolicies,
+        guard meta.has(.changeStream), hasPolicies,
             !namespace.hasSameBytes(as: memory.namespace)
         else { return nil }
         let author = caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""

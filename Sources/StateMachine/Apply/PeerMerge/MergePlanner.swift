@@ -172,7 +172,7 @@ extension StoreReader {
     /// Returns the peer's rows that would change this store, or that show that the peer needs a correction.
     /// - Parameter now: the reader's current time as RFC 3339 text.
     public func rowsToMerge(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
-        guard hasChanges else { return memories }
+        guard database.has(.changeStream) else { return memories }
         let planner = MergePlanner(database: database, now: now)
         var relevant: [Memory] = []
         for incoming in memories {

@@ -28,7 +28,7 @@ public struct PresenceTime: CommandBody {
 extension Database {
     /// - Returns: nil if the id was never deleted or revived while the store had peers.
     func presenceTime(of id: String) throws(StoreError) -> Int64? {
-        guard hasLevel8Tables else { return nil }
+        guard has(.mergeAndAuthFixes) else { return nil }
         return try row("SELECT at FROM presence_times WHERE id = ?1", [.text(id)]) { $0.int64(0) }
     }
 
@@ -54,7 +54,7 @@ extension StoreReader {
 
 extension ApplyContext {
     /// Whether this store sends its changes to federation peers. A store without any skips the bookkeeping for them.
-    var isFederated: Bool { meta.hasLevel8Rules && !peerProgress.peers.isEmpty }
+    var isFederated: Bool { meta.has(.mergeAndAuthFixes) && !peerProgress.peers.isEmpty }
 
     /// Records that the id is deleted or revived now. The new time always exceeds the previous one, even if clocks are
     /// wrong.
@@ -71,7 +71,7 @@ extension ApplyContext {
     }
 
     func removePresenceTime(of id: String) throws(StoreError) {
-        if meta.hasLevel8Rules { try removeIfPresent(.presenceTimes, key: [.text(id)]) }
+        if meta.has(.mergeAndAuthFixes) { try removeIfPresent(.presenceTimes, key: [.text(id)]) }
     }
 
     /// Removes the tombstone of an id that a client restores or imports, and records the revival so that it also wins
@@ -79,7 +79,7 @@ extension ApplyContext {
     /// - Parameter evenIfNotDeleted: record the revival even without a tombstone, to override a deletion that only a
     ///   peer knows of.
     func revive(_ id: String, evenIfNotDeleted: Bool = false) throws(StoreError) {
-        guard meta.hasLevel8Rules else { return try removeTombstone(id) }
+        guard meta.has(.mergeAndAuthFixes) else { return try removeTombstone(id) }
         guard try hasTombstone(id) || evenIfNotDeleted else { return }
         try advancePresenceTime(of: id)
         try removeTombstone(id)

@@ -34,7 +34,7 @@ extension Database {
     }
 
     private func claims(_ condition: String, _ values: [Value]) throws(StoreError) -> [Memory] {
-        guard hasLevel8Tables else { return [] }
+        guard has(.mergeAndAuthFixes) else { return [] }
         return try rows("SELECT memory FROM title_claims \(condition)", values) { statement throws(StoreError) in
             var reader = ByteReader(statement.blob(0))
             do throws(CodecError) { return try OutcomeCodec.readMemory(from: &reader) } catch {

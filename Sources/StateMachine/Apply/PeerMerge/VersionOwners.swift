@@ -31,7 +31,7 @@ extension Memory {
 
 extension Database {
     func versionOwner(_ fingerprint: Int64) throws(StoreError) -> VersionOwner? {
-        guard hasLevel8Tables else { return nil }
+        guard has(.mergeAndAuthFixes) else { return nil }
         return try row("SELECT id, is_first_hand FROM version_owners WHERE fingerprint = ?1", [.integer(fingerprint)]) {
             VersionOwner(id: $0.text(0), isFirstHand: $0.int64(1) == 1)
         }
@@ -53,7 +53,7 @@ extension ApplyContext {
     /// Removes the owners that are as old as the changes being trimmed from the change stream. It removes more per call
     /// than the stream does, because a pushed row can add an owner without adding a change.
     func removeVersionOwners(before number: Int64) throws(StoreError) {
-        guard meta.hasLevel8Rules else { return }
+        guard meta.has(.mergeAndAuthFixes) else { return }
         let old = try rows(
             "SELECT fingerprint FROM version_owners WHERE number < ?1 ORDER BY number, fingerprint LIMIT ?2",
             [.integer(number), .count(4 * ChangeLimits.removalBatchSize)]

@@ -16,13 +16,13 @@ extension ApplyContext {
 
 extension Database {
     func versionOffset() throws(StoreError) -> UInt64 {
-        hasLevel12Tables ? UInt64(try integer("SELECT coalesce((SELECT version_offset FROM move_part), 0)")) : 0
+        has(.fleet) ? UInt64(try integer("SELECT coalesce((SELECT version_offset FROM move_part), 0)")) : 0
     }
 
     /// Returns a change number that divides the history of a memory into the versions below this one, and the others.
     func firstChange(of id: String, fromVersion version: UInt64) throws(StoreError) -> Int64 {
         let number = Change.number(index: min(version, Change.indexMax + 1))
-        guard hasLevel12Tables, version <= Change.indexMax else { return number }
+        guard has(.fleet), version <= Change.indexMax else { return number }
         // The changes whose version is their log index precede all others.
         let isIndexed = try row(Self.isIndexedSQL, [.text(id), .integer(number)]) { $0.isNull(0) }
         if isIndexed == true { return number }

@@ -43,19 +43,7 @@ enum StoreFaults {
         writer.context.meta.applied.term = position.term
         try writer.database.statement("BEGIN IMMEDIATE").run()
         // A node that had applied almost nothing would otherwise stop at the first command that needs the newer tables.
-        try Migration.run(to: Schema.version, from: writer.context.meta.schemaVersion, in: writer.database)
-        if !writer.context.meta.hasLevel4Rules {
-            for definition in Table.level4Definitions { try writer.database.execute(definition) }
-        }
-        if !writer.context.meta.hasKeys {
-            for definition in Table.keyDefinitions { try writer.database.execute(definition) }
-        }
-        if !writer.context.meta.hasModels {
-            for definition in Table.modelDefinitions { try writer.database.execute(definition) }
-        }
-        if !writer.context.meta.hasLevel8Rules {
-            for definition in Table.level8Definitions { try writer.database.execute(definition) }
-        }
+        try writer.context.migrate(toLevel: FeatureLevel.max)
         try writer.context.meta.write(writer.context.statements.updateMeta)
         try writer.database.statement("COMMIT").run()
         try writer.checkpoint()
