@@ -4,33 +4,46 @@
 /// because those update the digest.
 extension Table {
     /// One row for each change, oldest removed first.
+    /// A move copies a memory's writes as its history. All changes also stay, without texts, as the audit log.
     static let changes = Table(
-        9, "changes", key: ["number"], ["at", "kind", "agent_id", "origin", "id", "other", "detail", "before"])
+        9, "changes", key: ["number"], ["at", "kind", "agent_id", "origin", "id", "other", "detail", "before"],
+        move: .converted, export: .omitted, erase: .text)
     /// One row: the newest change that is no longer in the stream. From level 9 on, `changes` may keep older rows.
-    static let changesRemoved = Table(10, "changes_removed", key: ["one"], ["number"])
+    static let changesRemoved = Table(
+        10, "changes_removed", key: ["one"], ["number"], move: .stays, export: .omitted, erase: .nothing)
     static let streamStartSQL = "coalesce((SELECT number FROM changes_removed), 0)"
     /// The ids of deleted memories, which a peer's row must not bring back.
-    static let tombstones = Table(11, "tombstones", key: ["id"], ["number"])
+    static let tombstones = Table(
+        11, "tombstones", key: ["id"], ["number"], move: .stays, export: .omitted, erase: .nothing)
     /// The newest time that each sender of a push is known to have seen.
-    static let clocks = Table(12, "clocks", key: ["receiver", "sender"], ["seen", "number"])
+    static let clocks = Table(
+        12, "clocks", key: ["receiver", "sender"], ["seen", "number"], move: .stays, export: .omitted, erase: .nothing)
     static let peers = Table(
         13, "peers", key: ["address"],
-        ["acked", "failed", "copy", "pulled_through", "added_at", "acked_at", "parked_count"])
+        ["acked", "failed", "copy", "pulled_through", "added_at", "acked_at", "parked_count"],
+        move: .stays, export: .omitted, erase: .nothing)
     /// Changes that a peer or a subscriber refused permanently. `again` marks those that are scheduled for a retry.
-    static let deadLetters = Table(14, "parked", key: ["address", "change"], ["kind", "id", "reason", "at", "again"])
+    static let deadLetters = Table(
+        14, "parked", key: ["address", "change"], ["kind", "id", "reason", "at", "again"],
+        move: .carried(with: .subscription, by: "address", order: 3), export: .omitted, erase: .nothing)
 
     /// One row: the `AgreedTime`.
     static let clock = Table(
-        15, "clock", key: ["one"], ["round", "voters", "answers", "agreed", "agreed_round"])
+        15, "clock", key: ["one"], ["round", "voters", "answers", "agreed", "agreed_round"],
+        move: .stays, export: .omitted, erase: .nothing)
 
     /// The ids that peers use for local memories. Storing one title at two stores creates two ids.
-    static let otherIDs = Table(16, "other_ids", key: ["id"], ["memory_id"])
+    static let otherIDs = Table(
+        16, "other_ids", key: ["id"], ["memory_id"], move: .stays, export: .omitted, erase: .nothing)
 
     /// The last change that was delivered to each subscription. A subscription without a row has received nothing yet.
-    static let cursors = Table(17, "cursors", key: ["subscription_id"], ["told"])
+    /// A subscription moves when nothing is left to deliver, and then starts at the end of the target's stream.
+    static let cursors = Table(
+        17, "cursors", key: ["subscription_id"], ["told"], move: .derived, export: .omitted, erase: .nothing)
 
     /// The composed Unicode form of each title and namespace that was stored in another form (see `NameKeys.swift`).
-    static let nameKeys = Table(18, "name_keys", key: ["row"], ["namespace", "title"])
+    static let nameKeys = Table(
+        18, "name_keys", key: ["row"], ["namespace", "title"], move: .derived, export: .omitted, erase: .text)
 
     static let ofChanges = [
         changes, changesRemoved, tombstones, clocks, peers, deadLetters, clock, otherIDs, cursors, nameKeys,

@@ -77,7 +77,7 @@ public struct Sites: Hashable, Sendable, Codable {
 
 extension Table {
     /// At most one row. `body` is an encoded `Sites`.
-    static let sites = Table(110, "sites", key: ["one"], ["body"])
+    static let sites = Table(110, "sites", key: ["one"], ["body"], move: .stays, export: .omitted, erase: .nothing)
     static let sitesDefinition = "CREATE TABLE sites (one INTEGER PRIMARY KEY CHECK (one = 1), body BLOB NOT NULL)"
 }
 

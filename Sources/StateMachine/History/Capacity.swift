@@ -11,7 +11,9 @@ public struct Capacity: Hashable, Sendable {
 
 extension Table {
     /// One row once the `Capacity` has been changed. Until then, `meta` has the limits on outcomes.
-    static let capacity = Table(75, "capacity", key: ["one"], ["outcomes", "outcome_bytes", "stream_changes"])
+    static let capacity = Table(
+        75, "capacity", key: ["one"], ["outcomes", "outcome_bytes", "stream_changes"],
+        move: .stays, export: .omitted, erase: .nothing)
 
     static let capacityDefinition = """
         CREATE TABLE capacity (

@@ -2,11 +2,15 @@
 extension Table {
     /// The holders of leases and those who wait for them; see `LeaseClaim`.
     static let leases = Table(
-        57, "leases", key: ["number"], ["name", "agent", "ticket", "token", "ttl_ms", "version", "age_ms"])
+        57, "leases", key: ["number"], ["name", "agent", "ticket", "token", "ttl_ms", "version", "age_ms"],
+        move: .carried(with: .lease, by: "name", order: 1), export: .omitted, erase: .nothing)
     /// One row, with the last token that was granted for any lease.
-    static let lastLeaseToken = Table(58, "last_lease_token", key: ["one"], ["token"])
+    static let lastLeaseToken = Table(
+        58, "last_lease_token", key: ["one"], ["token"], move: .derived, export: .omitted, erase: .nothing)
     /// The pending actions that were requested under a lease's latest token.
-    static let pendingLeases = Table(59, "pending_leases", key: ["name", "pending_id"], [])
+    static let pendingLeases = Table(
+        59, "pending_leases", key: ["name", "pending_id"], [],
+        move: .carried(with: .leaseRequests, by: "name", order: 1), export: .omitted, erase: .nothing)
 
     static let ofLeases = [leases, lastLeaseToken, pendingLeases]
 

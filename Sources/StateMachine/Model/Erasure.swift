@@ -60,7 +60,11 @@ public struct ScrubReport: Hashable, Sendable {
 
 extension Table {
     /// The most recent erasures, by log index.
-    static let erasures = Table(54, "erasures", key: ["entry_index"], ["id", "at"])
+    /// Both shards of a move record an erasure of their own if their files may hold what the other has to erase.
+    static let erasures = Table(
+        54, "erasures", key: ["entry_index"], ["id", "at"], move: .stays, export: .omitted, erase: .nothing)
     /// Each node's `ScrubReport`, and the log index at which it was made. `set_aside` is a JSON array.
-    static let scrubs = Table(55, "scrubs", key: ["node"], ["finished", "stage", "set_aside", "entry_index"])
+    static let scrubs = Table(
+        55, "scrubs", key: ["node"], ["finished", "stage", "set_aside", "entry_index"],
+        move: .stays, export: .omitted, erase: .nothing)
 }

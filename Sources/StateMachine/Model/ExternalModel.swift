@@ -70,7 +70,8 @@ extension Table {
     /// The definitions of the current and the next model, if they are external.
     static let externalModels = Table(
         85, "external_models", key: ["tag"],
-        ["endpoint", "name", "answered_name", "query_prefix", "document_prefix", "input_bytes_max", "fingerprint"])
+        ["endpoint", "name", "answered_name", "query_prefix", "document_prefix", "input_bytes_max", "fingerprint"],
+        move: .stays, export: .omitted, erase: .nothing)
 
     static let externalModelDefinitions = [
         """

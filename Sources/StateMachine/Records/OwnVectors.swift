@@ -84,9 +84,13 @@ public struct OwnVectors: CommandBody, Codable {
 
 extension Table {
     /// The vectors as they were sent, in single precision.
-    static let recordVectors = Table(80, "record_vectors", key: ["version"], ["dimension", "vectors"])
+    static let recordVectors = Table(
+        80, "record_vectors", key: ["version"], ["dimension", "vectors"],
+        move: .converted, export: .list("records"), erase: .vectors)
     /// The `CosineCode` of each vector. A search scans these, which are a quarter of the size.
-    static let recordCodes = Table(81, "record_codes", key: ["version"], ["space", "dimension", "codes"])
+    static let recordCodes = Table(
+        81, "record_codes", key: ["version"], ["space", "dimension", "codes"],
+        move: .derived, export: .omitted, erase: .vectors)
 
     static let ownVectorDefinitions = [
         "CREATE TABLE record_vectors (version INTEGER PRIMARY KEY, dimension INTEGER NOT NULL, vectors BLOB NOT NULL)",

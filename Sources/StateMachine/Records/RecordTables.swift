@@ -5,24 +5,32 @@
 
 extension Table {
     /// The spaces that have rows in `records`, with the number of those rows.
-    static let recordSpaces = Table(60, "record_spaces", key: ["id"], ["count", "path"])
+    static let recordSpaces = Table(
+        60, "record_spaces", key: ["id"], ["count", "path"], move: .derived, export: .list("records"), erase: .nothing)
     static let records = Table(
         61, "records", key: ["version"],
-        ["space", "created_at", "updated_at", "ttl", "expires_at", "is_json", "value_bytes", "text_bytes", "key"])
-    static let recordValues = Table(62, "record_values", key: ["version"], ["value"])
-    static let recordTexts = Table(63, "record_texts", key: ["version"], ["text"])
+        ["space", "created_at", "updated_at", "ttl", "expires_at", "is_json", "value_bytes", "text_bytes", "key"],
+        move: .converted, export: .list("records"), erase: .text)
+    static let recordValues = Table(
+        62, "record_values", key: ["version"], ["value"], move: .converted, export: .list("records"), erase: .text)
+    static let recordTexts = Table(
+        63, "record_texts", key: ["version"], ["text"], move: .converted, export: .list("records"), erase: .text)
     /// The deletions that were too large for one log entry. The records in such a range, up to its version, are absent
-    /// although their rows still exist.
+    /// although their rows still exist, and a move does not copy them.
     static let recordSweeps = Table(
-        64, "record_sweeps", key: ["number"], ["version", "lower", "upper", "key_from", "key_before"])
+        64, "record_sweeps", key: ["number"], ["version", "lower", "upper", "key_from", "key_before"],
+        move: .stays, export: .omitted, erase: .position)
     /// One row: the `RecordTotals`.
-    static let recordTotals = Table(56, "record_totals", key: ["one"], ["version", "appended", "records", "bytes"])
+    static let recordTotals = Table(
+        56, "record_totals", key: ["one"], ["version", "appended", "records", "bytes"],
+        move: .derived, export: .omitted, erase: .nothing)
     /// One row: the newest change of a record that is no longer in the change stream.
-    static let recordChangesRemoved = Table(51, "record_changes_removed", key: ["one"], ["number"])
+    static let recordChangesRemoved = Table(
+        51, "record_changes_removed", key: ["one"], ["number"], move: .stays, export: .omitted, erase: .nothing)
 
     /// The columns that change in place. Writing only these leaves the indexes on long names untouched.
-    static let recordSpaceCounts = Table(recordSpaces.number, recordSpaces.name, key: ["id"], ["count"])
-    static let recordExpiries = Table(records.number, records.name, key: ["version"], ["expires_at"])
+    static let recordSpaceCounts = recordSpaces.view(key: ["id"], ["count"])
+    static let recordExpiries = records.view(key: ["version"], ["expires_at"])
 
     static let ofRecords = [
         recordSpaces, records, recordValues, recordTexts, recordSweeps, recordTotals, recordChangesRemoved,

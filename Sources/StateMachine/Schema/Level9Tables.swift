@@ -1,14 +1,14 @@
 /// The replicated tables of feature level 9, and the statements that create them.
 extension Table {
     /// `changes` with the columns that level 9 adds: the subject's title, and the two `Change.Place` values.
-    static let placedChanges = Table(
-        changes.number, changes.name, key: ["number"], Array(changes.columns.dropFirst()) + placeColumns)
+    static let placedChanges = changes.view(key: ["number"], Array(changes.columns.dropFirst()) + placeColumns)
     static let placeColumns = ["title", "namespace", "scope", "other_namespace", "other_scope"]
 
     /// One row: the `Retention`, and how far it has been applied.
     static let retention = Table(
         50, "retention", key: ["one"],
-        ["history_seconds", "audit_seconds", "text_bytes", "changes", "texts_removed", "since"])
+        ["history_seconds", "audit_seconds", "text_bytes", "changes", "texts_removed", "since"],
+        move: .stays, export: .omitted, erase: .nothing)
 
     static let ofLevel9 = [retention, erasures, scrubs] + ofLeases
 

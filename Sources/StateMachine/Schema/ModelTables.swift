@@ -4,11 +4,16 @@
 /// memory.
 extension Table {
     /// The vectors of one model for one memory: `count` of them, of 16-bit floats, one after the other.
-    static let passages = Table(30, "passages", key: ["row", "model"], ["changed_index", "count", "vectors"])
+    static let passages = Table(
+        30, "passages", key: ["row", "model"], ["changed_index", "count", "vectors"],
+        move: .converted, export: .omitted, erase: .vectors)
     /// At most one row: the fields of `ModelState` other than `nodes` and `external`.
-    static let modelChoice = Table(31, "model_choice", key: ["one"], ["current", "next", "dropped_index"])
+    static let modelChoice = Table(
+        31, "model_choice", key: ["one"], ["current", "next", "dropped_index"],
+        move: .stays, export: .omitted, erase: .nothing)
     /// The models that each node reported. Both lists are JSON arrays of model tags.
-    static let nodeModels = Table(32, "node_models", key: ["node"], ["files", "loaded"])
+    static let nodeModels = Table(
+        32, "node_models", key: ["node"], ["files", "loaded"], move: .stays, export: .omitted, erase: .nothing)
 
     static let ofModels = [passages, modelChoice, nodeModels]
 

@@ -1,4 +1,5 @@
-/// Describes a replicated table: its name, columns and key. This file lists the tables up to feature level 2.
+/// Describes a replicated table: its name, columns and key, and how it is moved, exported and erased.
+/// This file lists the tables up to feature level 2.
 ///
 /// Rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those update the digest.
 struct Table: Sendable {
@@ -8,14 +9,21 @@ struct Table: Sendable {
     /// All columns, with the key columns first.
     let columns: [String]
     let keyCount: Int
+    let move: MoveRule
+    let export: ExportRule
+    let erase: ErasureRule
     let insertSQL: String
     let updateSQL: String
     let removeSQL: String
     let existsSQL: String
 
-    init(_ number: UInt8, _ name: String, key: [String], _ others: [String]) {
+    init(
+        _ number: UInt8, _ name: String, key: [String], _ others: [String], move: MoveRule, export: ExportRule,
+        erase: ErasureRule
+    ) {
         self.number = number
         self.name = name
+        (self.move, self.export, self.erase) = (move, export, erase)
         columns = key + others
         keyCount = key.count
         let placeholders = (1...columns.count).map { "?\($0)" }
@@ -28,46 +36,61 @@ struct Table: Sendable {
         removeSQL = "DELETE FROM \(name) WHERE \(condition)"
     }
 
+    /// The same table, for statements that use other columns.
+    func view(key: [String], _ others: [String]) -> Table {
+        Table(number, name, key: key, others, move: move, export: export, erase: erase)
+    }
+
     /// The tables of a new store. They have their own statements and digest entries, so only their keys are listed.
     static let ofNewStore = [
-        Table(0, "configuration", key: ["one"], []),
-        Table(0, "meta", key: ["one"], []),
-        Table(0, "memories", key: ["row"], []),
-        Table(0, "registers", key: ["key"], []),
+        Table(0, "configuration", key: ["one"], [], move: .stays, export: .omitted, erase: .nothing),
+        Table(0, "meta", key: ["one"], [], move: .stays, export: .omitted, erase: .nothing),
+        Table(0, "memories", key: ["row"], [], move: .converted, export: .list("memories"), erase: .text),
+        Table(0, "registers", key: ["key"], [], move: .stays, export: .omitted, erase: .nothing),
         sessions,
     ]
-    static let sessions = Table(99, "sessions", key: ["number"], [])
+    static let sessions = Table(99, "sessions", key: ["number"], [], move: .converted, export: .omitted, erase: .text)
 
     static let links = Table(
         1, "links", key: ["source_id", "target_id", "relation"],
-        ["created_at", "valid_from", "valid_until", "observed_by"])
+        ["created_at", "valid_from", "valid_until", "observed_by"],
+        move: .carried(with: .live, by: "source_id", order: 4), export: .list("links"), erase: .nothing)
     static let archive = Table(
         2, "archive", key: ["id"],
         [
             "tier", "priority", "confidence", "access_count", "created_at", "updated_at", "last_accessed_at",
             "expires_at", "source", "namespace", "title", "tags", "metadata", "content", "archived_at",
             "archive_reason",
-        ])
+        ],
+        move: .carried(with: .live, by: "id", order: 1), export: .list("archived"), erase: .text)
     static let standards = Table(
-        3, "standards", key: ["namespace"], ["standard_id", "parent_namespace", "updated_at"])
-    static let aliases = Table(4, "aliases", key: ["entity_id", "alias"], ["created_at"])
+        3, "standards", key: ["namespace"], ["standard_id", "parent_namespace", "updated_at"],
+        move: .carried(with: .standard, by: "namespace", order: 1), export: .list("standards"), erase: .nothing)
+    static let aliases = Table(
+        4, "aliases", key: ["entity_id", "alias"], ["created_at"],
+        move: .carried(with: .live, by: "entity_id", order: 3), export: .list("aliases"), erase: .text)
     static let pending = Table(
         5, "pending", key: ["number"],
         [
             "id", "action", "memory_id", "namespace", "payload", "command", "requested_by", "requested_at", "status",
             "decided_by", "decided_at", "approvals",
-        ])
+        ],
+        move: .carried(with: .request, by: "id", order: 1), export: .list("pending"), erase: .text)
     static let subscriptions = Table(
         6, "subscriptions", key: ["number"],
         [
             "id", "url", "events", "secret_hash", "namespace_filter", "agent_filter", "created_by", "created_at",
             "last_dispatched_at", "dispatch_count", "failure_count",
-        ])
+        ],
+        move: .carried(with: .subscription, by: "id", order: 1), export: .list("subscriptions"), erase: .nothing)
     static let deliveries = Table(
         7, "deliveries", key: ["number"],
-        ["subscription_id", "event", "memory_id", "namespace", "agent_id", "created_at"])
+        ["subscription_id", "event", "memory_id", "namespace", "agent_id", "created_at"],
+        move: .stays, export: .omitted, erase: .nothing)
 
-    static let vectors = Table(8, "vectors", key: ["row"], ["model", "changed_index", "vector"])
+    static let vectors = Table(
+        8, "vectors", key: ["row"], ["model", "changed_index", "vector"],
+        move: .converted, export: .omitted, erase: .vectors)
 
     static let ofBaseline = [links, archive, standards, aliases, pending, subscriptions, deliveries, vectors]
 

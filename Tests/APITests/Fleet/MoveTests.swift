@@ -17,7 +17,18 @@ import Testing
         let tables = try node.column(
             "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'memories_fts*' ORDER BY 1", on: "s1"
         )
-        expectSame(MoveRule.all.map(\.tableName).sorted(), tables)
+        expectSame(Table.all.map(\.name).sorted(), tables)
+    }
+
+    @Test func `an item's tables keep their released order, on which digests depend`() {
+        let released: [ItemKind: String] = [
+            .live: "archive set_lives aliases links archived_links link_history link_signatures",
+            .standard: "standards stewards named_parents", .subscription: "subscriptions key_subscriptions parked",
+            .request: "pending", .lease: "leases", .leaseRequests: "pending_leases", .outcome: "sessions",
+        ]
+        for (kind, names) in released {
+            expectSame(RowSelection.carried(with: kind).map(\.table.name).joined(separator: " "), names)
+        }
     }
 
     @Test func `every kind of row is the same after a move and after the move back`() async throws {

@@ -77,5 +77,5 @@ public struct EraseRecordsCommand: CommandDefinition {
 }
 
 extension Table {
-    static let changeSubjects = Table(changes.number, changes.name, key: ["number"], ["other"])
+    static let changeSubjects = changes.view(key: ["number"], ["other"])
 }

@@ -1,23 +1,25 @@
-// The tables that record moves, and the list that says what a move does with every table of the store.
+// The tables that record moves, and the selection of the rows that a move carries.
 
 extension Table {
     /// On the root: the latest moves of the fleet. `body` is an encoded `Move`.
-    static let moves = Table(95, "moves", key: ["number"], ["body"])
+    static let moves = Table(95, "moves", key: ["number"], ["body"], move: .stays, export: .omitted, erase: .nothing)
     /// On the root: the holds that keep moves from starting, each until a time in nanoseconds.
-    static let moveHolds = Table(96, "move_holds", key: ["name"], ["until"])
+    static let moveHolds = Table(
+        96, "move_holds", key: ["name"], ["until"], move: .stays, export: .omitted, erase: .nothing)
     /// One row once this shard has taken part in a move. `body` is an encoded `MovePart`.
-    static let movePart = Table(97, "move_part", key: ["one"], ["version_offset", "body"])
+    static let movePart = Table(
+        97, "move_part", key: ["one"], ["version_offset", "body"], move: .derived, export: .omitted, erase: .position)
     /// On a target: the `ItemKey` of each item that it has taken, with the digest that the item had at the source.
     static let stagedItems = Table(
-        98, "staged_items", key: ["kind", "namespace", "position", "id", "part"], ["digest"])
+        98, "staged_items", key: ["kind", "namespace", "position", "id", "part"], ["digest"],
+        move: .derived, export: .omitted, erase: .position)
 
     /// `changes` with the column that level 12 adds. It is null while versions are log indexes.
-    static let versionedChanges = Table(
-        changes.number, changes.name, key: ["number"], placedChanges.columns.dropFirst() + ["version"])
+    static let versionedChanges = changes.view(key: ["number"], placedChanges.columns.dropFirst() + ["version"])
     /// The columns of `sessions` that a move carries. `namespace` is null outside a fleet.
-    static let outcomes = Table(99, "sessions", key: ["key"], ["request_digest", "outcome", "namespace"])
-    static let outcomeNamespaces = Table(outcomes.number, outcomes.name, key: ["number"], ["namespace"])
-    static let changeOrigins = Table(changes.number, changes.name, key: ["number"], ["origin"])
+    static let outcomes = sessions.view(key: ["key"], ["request_digest", "outcome", "namespace"])
+    static let outcomeNamespaces = outcomes.view(key: ["number"], ["namespace"])
+    static let changeOrigins = changes.view(key: ["number"], ["origin"])
 
     static let ofMoves = [moves, moveHolds, movePart, stagedItems]
 
@@ -43,70 +45,7 @@ extension Table {
     ]
 }
 
-/// What a move does with the rows of one table.
-enum MoveRule {
-    /// The rows in which `column` holds the id of an item of this kind travel with that item.
-    case carried(Table, with: ItemKind, by: String)
-    /// The rows travel with their item, but are found and written by its own code, because their keys are local.
-    case converted(String)
-    /// Each shard derives the rows from those that it holds.
-    case derived(String)
-    /// The rows belong to the shard or to the fleet, and not to a namespace.
-    case stays(String)
-
-    /// Every table has exactly one rule, which `MoveRuleTests` checks.
-    static let all: [MoveRule] = [
-        .converted("memories"), .converted("vectors"), .converted("passages"),
-        .carried(.archive, with: .live, by: "id"),
-        .carried(.explicitExpiries, with: .live, by: "memory_id"),
-        .carried(.aliases, with: .live, by: "entity_id"),
-        .carried(.links, with: .live, by: "source_id"),
-        .carried(.archivedLinks, with: .live, by: "source_id"),
-        .carried(.linkHistory, with: .live, by: "source_id"),
-        .carried(.linkSignatures, with: .live, by: "source_id"),
-        .carried(.standards, with: .standard, by: "namespace"),
-        .carried(.policySetters, with: .standard, by: "namespace"),
-        .carried(.namedParents, with: .standard, by: "namespace"),
-        .carried(.pending, with: .request, by: "id"),
-        .carried(.subscriptions, with: .subscription, by: "id"),
-        .carried(.keySubscriptions, with: .subscription, by: "subscription_id"),
-        .carried(.deadLetters, with: .subscription, by: "address"),
-        .carried(.leases, with: .lease, by: "name"),
-        .carried(.pendingLeases, with: .leaseRequests, by: "name"),
-        .carried(.outcomes, with: .outcome, by: "key"),
-        .converted("records"), .converted("record_values"), .converted("record_texts"), .converted("record_vectors"),
-        // The writes of a memory are copied as its history. All changes also stay, without texts, as the audit log.
-        .converted("changes"),
-
-        .derived("name_keys"), .derived("record_spaces"), .derived("record_codes"), .derived("staged_items"),
-        // A subscription moves when nothing is left to deliver, and then starts at the end of the target's stream.
-        .derived("cursors"), .stays("deliveries"),
-        // The target's counters are raised to those of the source; see `MoveCounters`.
-        .derived("record_totals"), .derived("last_lease_token"), .derived("move_part"),
-        // Both parties record an erasure of their own if their files may hold what the other has to erase.
-        .stays("erasures"), .stays("scrubs"),
-        // Records that a sweep has deleted are not copied.
-        .stays("record_sweeps"),
-        .stays("tombstones"), .stays("former_ids"), .stays("former_id_namespaces"), .stays("askers"),
-        .stays("changes_removed"), .stays("record_changes_removed"), .stays("retention"), .stays("capacity"),
-        // Federation, which a fleet refuses.
-        .stays("peers"), .stays("clocks"), .stays("other_ids"), .stays("presence_times"), .stays("title_claims"),
-        .stays("version_owners"),
-        .stays("meta"), .stays("configuration"), .stays("clock"), .stays("registers"), .stays("sites"),
-        .stays("access_keys"), .stays("key_mode"), .stays("signers"), .stays("subtree_rules"),
-        .stays("model_choice"), .stays("node_models"), .stays("external_models"),
-        .stays("fleet"), .stays("setting_changes"), .stays("moves"), .stays("move_holds"),
-    ]
-
-    var tableName: String {
-        switch self {
-        case .carried(let table, _, _): table.name
-        case .converted(let name), .derived(let name), .stays(let name): name
-        }
-    }
-}
-
-/// The rows of one table that belong to an item, which one column tells.
+/// Selects an item's rows by the column that holds its id.
 struct RowSelection {
     let table: Table
     let rowsSQL: String
@@ -122,10 +61,12 @@ struct RowSelection {
     static let vectors = [RowSelection(.vectors, by: "row"), RowSelection(.passages, by: "row")]
 
     private static let byKind: [[RowSelection]] = ItemKind.allCases.map { kind in
-        MoveRule.all.compactMap { rule in
-            guard case .carried(let table, kind.isOfMemory ? .live : kind, let column) = rule else { return nil }
-            return RowSelection(table, by: column)
+        if kind == .outcome { return [RowSelection(.outcomes, by: "key")] }
+        let selections = Table.all.compactMap { table -> (order: Int, rows: RowSelection)? in
+            guard case .carried(kind.isOfMemory ? .live : kind, let column, let order) = table.move else { return nil }
+            return (order, RowSelection(table, by: column))
         }
+        return selections.sorted { $0.order < $1.order }.map(\.rows)
     }
 
     static func carried(with kind: ItemKind) -> [RowSelection] { byKind[Int(kind.rawValue)] }
