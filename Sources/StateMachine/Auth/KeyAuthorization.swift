@@ -28,7 +28,12 @@ extension Command {
         case .renewRecords, .collectRecords, .setRecordPassages: true
         case .purge(let purge): purge.countMax != nil
         case .fleet(let command): command.isProposedByNodes
-        default: false
+        case .store, .storeBatch, .update, .delete, .setRegister, .governed, .decide, .link, .unlink, .invalidate,
+            .registerEntity, .setStandard, .clearStandard, .registerAgent, .archive, .restore, .forget, .consolidate,
+            .importRows, .subscribe, .unsubscribe, .mergeRows, .fullImport, .key, .signer, .signedLink, .signedImport,
+            .lease, .retention, .capacity, .revert, .correct, .remember, .removeRequest, .erase, .writeRecords,
+            .eraseRecords, .importRecords, .model(.use), .model(.choice):
+            false
         }
     }
 }
