@@ -1,5 +1,5 @@
 /// Stores one model's passage vectors for several memories. Vectors of other models are kept.
-public struct SetPassagesCommand: CommandDefinition {
+public struct SetPassagesCommand: PassagesCommand {
     static let number: UInt8 = 69
     static let featureLevel = FeatureLevel.embeddingModels
 
@@ -38,16 +38,6 @@ public struct SetPassagesCommand: CommandDefinition {
         self.items = items
     }
 
-    func write(to writer: inout ByteWriter) {
-        writer.text(model)
-        writer.bodies(items)
-    }
-
-    init(from reader: inout ByteReader) throws(CodecError) {
-        model = try reader.modelTag()
-        items = try reader.bodies("items", countMax: CommandLimits.vectorsMax, as: Item.self)
-    }
-
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         guard context.models.acceptsVectors(of: model) else { return .counted(0) }
         var count = 0
@@ -57,29 +47,5 @@ public struct SetPassagesCommand: CommandDefinition {
             count += 1
         }
         return .counted(count)
-    }
-}
-
-/// One model's vectors for the passages of one text.
-struct PassageVectors: Hashable {
-    var count: Int
-    /// `count` vectors of 16-bit floats, one after the other.
-    var vectors: [UInt8]
-}
-
-extension PassageVectors {
-    init(_ vectors: [[Float]]) { self.init(count: vectors.count, vectors: vectors.flatMap(VectorBytes.halfBytes)) }
-
-    func write(to writer: inout ByteWriter) {
-        writer.varint(UInt64(count))
-        writer.blob(vectors)
-    }
-
-    init(from reader: inout ByteReader) throws(CodecError) {
-        count = try reader.length("passages", max: Passages.vectorsMax)
-        vectors = try reader.blob("vectors", max: count * CommandLimits.vectorBytesMax / 2)
-        guard !vectors.isEmpty, vectors.count.isMultiple(of: 2 * count) else {
-            throw reader.failure("vectors: \(vectors.count) bytes are not \(count) vectors of 16-bit floats")
-        }
     }
 }

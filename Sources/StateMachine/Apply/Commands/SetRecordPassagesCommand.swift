@@ -1,6 +1,6 @@
 /// Stores one model's passage vectors for several records. The text of a version never changes, so vectors are ignored
 /// only if their version is gone.
-public struct SetRecordPassagesCommand: CommandDefinition {
+public struct SetRecordPassagesCommand: PassagesCommand {
     static let number: UInt8 = 115
     static let featureLevel = FeatureLevel.records
 
@@ -31,16 +31,6 @@ public struct SetRecordPassagesCommand: CommandDefinition {
     public init(model: String, items: [Item]) {
         self.model = model
         self.items = items
-    }
-
-    func write(to writer: inout ByteWriter) {
-        writer.text(model)
-        writer.bodies(items)
-    }
-
-    init(from reader: inout ByteReader) throws(CodecError) {
-        model = try reader.modelTag()
-        items = try reader.bodies("items", countMax: CommandLimits.vectorsMax, as: Item.self)
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
