@@ -34,7 +34,7 @@ public enum ChangeKind: UInt8, Sendable, CaseIterable, Codable {
     /// A record was put, or was removed by a deletion or after it expired. See `Change.record`.
     case recordPut = 19
     case recordDeleted = 20
-    /// A recall raised a memory's priority, or extended a life that the feed may have reported as ended. The change has
+    /// A recall raised a memory's priority, or extended a TTL that the feed may have reported as ended. The change has
     /// no place, and only the feed reads it.
     case recalled = 21
     /// A memory came from another shard, or went to one. Only the feed reads these changes.

@@ -87,7 +87,7 @@ extension ApplyContext {
         return try evaluate(effect: .promote, on: memory, by: callerName) == .allow
     }
 
-    /// Whether a touch raises the priority, or extends a life that may already have ended by some node's clock.
+    /// Whether a touch raises the priority, or extends a TTL that may already have ended by some node's clock.
     private func concernsFeed(_ after: TouchedColumns, over before: TouchedColumns) -> Bool {
         if after.priority != before.priority { return true }
         guard !after.expiresAt.hasSameBytes(as: before.expiresAt), let end = before.expiresAt.flatMap(Timestamp.parse)

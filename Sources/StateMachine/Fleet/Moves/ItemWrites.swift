@@ -1,7 +1,7 @@
 // Writes and removes the rows of items.
 //
-// A move neither merges nor judges: it applies no policy, leaves no tombstone, and tells no subscriber or watcher. It
-// does keep the digest, the indexes and the cached counts right.
+// A move copies rows unchanged and evaluates no policy. It leaves no tombstone, and notifies no subscriber or watcher.
+// It does update the digest, the indexes and the cached counts.
 
 extension ApplyContext {
     // MARK: On the target
