@@ -11,9 +11,7 @@ import Testing
             let names = try test.read { reader throws(StoreError) in
                 try reader.database.rows("SELECT name FROM sqlite_master WHERE type = 'table'", []) { $0.text(0) }
             }
-            let replicated = names.filter { name in
-                !["memories_fts", "memories_former"].contains(where: name.hasPrefix)
-            }
+            let replicated = names.filter { !$0.hasPrefix("memories_fts") }
             let digests = try test.read { reader throws(StoreError) in try reader.tableDigests() }
             #expect(digests.map(\.table).sorted() == replicated.sorted(), "level \(level)")
         }
