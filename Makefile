@@ -29,7 +29,7 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/shards bench/mneme/agents
+CHECKED_PYTHON := Tests/Integration/processes.py $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/shards bench/mneme/agents
 # These import packages of the virtual environment.
 CHECKED_WITH_PACKAGES := $(wildcard bench/postgres/*.py) Tests/Integration/Fleet/regions.py
 CHECKED_SHELL := Tests/Integration/ExternalModel/run scripts/test-crewai Tests/Integration/SharedIndex/with-pgvector $(wildcard packaging/debian/index/p*) bench/postgres/cluster bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
@@ -129,7 +129,7 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
-	$(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
+	MYPYPATH=Tests/Integration $(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
 		$(CHECKED_WITH_PACKAGES)
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)

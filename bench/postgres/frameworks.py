@@ -11,7 +11,6 @@ import random
 import secrets
 import shutil
 import signal
-import socket
 import statistics
 import subprocess
 import sys
@@ -32,6 +31,9 @@ from langgraph.store.postgres import PostgresStore  # type: ignore[import-not-fo
 import mnemedb
 from mnemedb.langgraph import Checkpointer, Store
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Tests/Integration"))
+from processes import Node, Sandbox, free_port  # noqa: E402
+
 Operation = Callable[[], object]
 
 USERS, KINDS, TURNS = 10, 20, 10
@@ -51,29 +53,12 @@ def require(is_right: object, what: str) -> None:
         sys.exit(f"frameworks: {what} gave a wrong result")
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
 @contextmanager
 def node(directory: Path, *, has_model: bool = False) -> Iterator[str]:
     """Runs one node, and yields its URL."""
-    port = free_port()
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("MNEME_")}
-    environment |= {} if has_model else {"MNEME_EMBEDDINGS": "off"}
-    flags = [f"--data-dir={tempfile.mkdtemp(dir=directory)}", f"--port={port}", "--log-level=error"]
-    command = [os.environ["MNEME"], "serve", "--exit-with-parent", *flags]
-    with subprocess.Popen(command, env=environment, stdout=sys.stderr) as process:
-        try:
-            while process.poll() is None:
-                with socket.socket() as probe:
-                    if probe.connect_ex(("127.0.0.1", port)) == 0:
-                        break
-                time.sleep(0.05)
-            yield f"http://127.0.0.1:{port}"
-        finally:
-            process.terminate()
+    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    with Sandbox(directory) as sandbox:
+        yield "http://" + Node(sandbox, "--log-level=error", models=cache if has_model else "").endpoint
 
 
 @contextmanager

@@ -11,7 +11,6 @@ import json
 import os
 import random
 import signal
-import socket
 import statistics
 import struct
 import subprocess
@@ -29,6 +28,9 @@ import asyncpg  # type: ignore[import-not-found, import-untyped, unused-ignore]
 import corpus
 import numpy  # type: ignore[import-not-found, unused-ignore]
 import uvloop  # type: ignore[import-not-found, unused-ignore]
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Tests/Integration"))
+from processes import free_port  # noqa: E402
 
 BENCH = Path(__file__).resolve().parent.parent
 RECALL_SHARE = 0.8
@@ -366,8 +368,7 @@ def main() -> None:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.directory)))
         # An empty cache, so that the nodes load no built-in model.
         os.environ["XDG_CACHE_HOME"] = str(work.resolve() / "cache")
-        with socket.create_server(("127.0.0.1", 0)) as listener:
-            port = listener.getsockname()[1]
+        port = free_port()
         command = [sys.executable, "-B", corpus.__file__, str(port)]
         embedder = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
         stack.callback(embedder.terminate)

@@ -8,15 +8,10 @@ import argparse
 import asyncio
 import contextlib
 import json
-import os
 import re
-import signal
-import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +19,9 @@ import jwt
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-MNEME = os.path.abspath(os.environ.get("MNEME", ".build/release/mneme"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from processes import Cluster, Sandbox, free_port  # noqa: E402
+
 SHARDS = {"eu": "s1", "us": "s2"}
 # An agent's id is also the end of its namespace and of its inbox, so this finds its requests in a proxy's traffic.
 AGENT = re.compile(rb"(eu|us)(/|%2F)agent-\d")
@@ -66,16 +63,15 @@ class Link:
             writer.write(data)
 
 
-@dataclass
-class Region:
-    name: str
-    ports: list[int]
-    issuer_id: str = ""
+class Region(Cluster):
+    issuer_id = ""
     issuer: Ed25519PrivateKey | None = None
 
-    @property
-    def advertised(self) -> list[str]:
-        return [f"http://127.0.0.1:{port + 200}" for port in self.ports]
+    def __init__(self, sandbox: Sandbox, name: str, nodes: int) -> None:
+        self.name, self.proxy_ports = name, [free_port() for _ in range(nodes)]
+        self.advertised = [f"http://127.0.0.1:{port}" for port in self.proxy_ports]
+        flags = [f"--cluster-id={name}", f"--region={name}", "--log-level=error"]
+        super().__init__(sandbox, [[*flags, f"--advertise-url={url}"] for url in self.advertised])
 
     def token(self, agent: str) -> str:
         assert self.issuer
@@ -84,44 +80,13 @@ class Region:
 
 
 class Fleet:
-    def __init__(self, directory: Path, base_port: int, nodes: int) -> None:
-        self.directory = directory
-        self.processes: list[subprocess.Popen[bytes]] = []
-        self.regions = [
-            Region(name, [base_port + number * nodes + node for node in range(nodes)])
-            for number, name in enumerate(SHARDS)
-        ]
-        # Neither the settings nor the keys of the person's own cluster may reach these nodes.
-        self.environment = {
-            "PATH": os.environ["PATH"], "HOME": str(directory), "MNEME_EMBEDDINGS": "off",
-            "MNEME_ENDPOINTS": ",".join(f"127.0.0.1:{port}" for port in self.regions[0].ports),
-        }
-
-    def start(self, stack: contextlib.ExitStack) -> None:
-        for region in self.regions:
-            peers = [f"--peer={node}=127.0.0.1:{port + 100}" for node, port in enumerate(region.ports, 1)]
-            for node, (port, url) in enumerate(zip(region.ports, region.advertised), 1):
-                command = [
-                    MNEME, "serve", f"--data-dir={self.directory}/{region.name}-{node}", f"--port={port}",
-                    f"--node-id={node}", f"--cluster-id={region.name}", *peers, f"--region={region.name}",
-                    f"--advertise-url={url}", "--log-level=error",
-                ]
-                process = subprocess.Popen(command, env=self.environment, stdout=subprocess.DEVNULL)
-                stack.enter_context(process)
-                stack.callback(process.terminate)
-                self.processes.append(process)
+    def __init__(self, sandbox: Sandbox, nodes: int) -> None:
+        self.sandbox, self.regions = sandbox, [Region(sandbox, name, nodes) for name in SHARDS]
+        sandbox.environment["MNEME_ENDPOINTS"] = self.regions[0].endpoints
 
     async def mneme(self, *words: str, attempts: int = 1) -> str:
         """Runs a command while the proxies go on working."""
-        for _ in range(attempts):
-            check(all(process.poll() is None for process in self.processes), "a node has stopped; see its error above")
-            done = await asyncio.to_thread(
-                subprocess.run, [MNEME, *words], env=self.environment, cwd=self.directory, capture_output=True,
-                text=True)
-            if done.returncode == 0:
-                return done.stdout.strip()
-            await asyncio.sleep(0.5)
-        sys.exit(f"regions: mneme {' '.join(words)} failed: {done.stderr}")
+        return await asyncio.to_thread(self.sandbox.run, *words, attempts=attempts)
 
     async def configure(self) -> None:
         root, other = self.regions
@@ -130,7 +95,8 @@ class Fleet:
         # A token may also read its agent's inbox, so a recall without a namespace would otherwise ask the root.
         for subtree in ("agents", "_messages"):
             await self.mneme("fleet", "place", f"{subtree}/{other.name}", "--shard", SHARDS[other.name])
-        self.environment["MNEME_API_KEY"] = await self.mneme("keys", "create", "--agent", "ada", "--may", "admin")
+        self.sandbox.environment["MNEME_API_KEY"] = await self.mneme(
+            "keys", "create", "--agent", "ada", "--may", "admin")
         for region in self.regions:
             subtree, file = f"agents/{region.name}/**", f"{region.name}.pem"
             # A node reports its region shortly after it has started.
@@ -138,13 +104,12 @@ class Fleet:
             region.issuer_id = await self.mneme(
                 "keys", "create", "--issuer", file, "--generate", "--agent", f"{region.name}/*", "--may", "write",
                 "--in", subtree)
-            key = load_pem_private_key((self.directory / file).read_bytes(), None)
+            key = load_pem_private_key((self.sandbox.home / file).read_bytes(), None)
             assert isinstance(key, Ed25519PrivateKey)
             region.issuer = key
 
     def resident_megabytes(self) -> int:
-        pages = (int(Path(f"/proc/{process.pid}/statm").read_text().split()[1]) for process in self.processes)
-        return max(pages) * os.sysconf("SC_PAGE_SIZE") >> 20
+        return max(process.mebibytes("VmRSS") for process in self.sandbox.processes)
 
 
 class Connection:
@@ -207,8 +172,9 @@ def percentile(latencies: Sequence[float], share: float) -> float:
 async def run(fleet: Fleet, options: argparse.Namespace) -> None:
     link = Link(options.delay_ms / 1000)
     with contextlib.ExitStack() as stack:
-        for port in (port for region in fleet.regions for port in region.ports):
-            stack.callback((await link.listen(port + 200, port)).close)
+        for region in fleet.regions:
+            for proxy_port, port in zip(region.proxy_ports, region.ports):
+                stack.callback((await link.listen(proxy_port, port)).close)
         await fleet.configure()
         await report(fleet, link, options)
 
@@ -244,16 +210,11 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=3, help="nodes in each region")
     parser.add_argument("--clients", type=int, default=16, help="concurrent requests")
     parser.add_argument("--delay-ms", type=int, default=150, help="added to a round trip between the regions")
-    parser.add_argument("--base-port", type=int, default=28_400, help="the first of 300 ports on loopback")
     options = parser.parse_args()
     if options.agents < 2 or options.clients < 1:
         parser.error("there must be at least two agents and one client")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with contextlib.ExitStack() as stack:
-        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="mneme-regions-"))
-        fleet = Fleet(Path(directory), options.base_port, options.nodes)
-        fleet.start(stack)
-        asyncio.run(run(fleet, options))
+    with Sandbox() as sandbox:
+        asyncio.run(run(Fleet(sandbox, options.nodes), options))
 
 
 if __name__ == "__main__":

@@ -8,16 +8,14 @@ import argparse
 import collections
 import contextlib
 import json
-import os
 import statistics
 import subprocess
 import sys
 import time
 from typing import Any
 
-from servers import BUILD, ROOT, Indexer, Node, Postgres, free_port, until
+from servers import BUILD, MODELS, Indexer, Node, Postgres, free_port, until
 
-MODELS = os.environ.get("MNEME_MODELS", str(ROOT / ".build/test-models"))
 AGREEMENT_MIN = 0.95
 IMPORT_ROWS_MAX = 500
 
@@ -90,9 +88,7 @@ def main() -> None:
     parser.add_argument("--memories", type=int, default=4000, help="the least size of the set")
     parser.add_argument("--questions", type=int, default=120, help="how many to ask, evenly spread over the set")
     arguments = parser.parse_args()
-    with contextlib.ExitStack() as stack:
-        postgres = stack.enter_context(
-            contextlib.closing(Postgres("fsync=off", f"max_connections={arguments.shards + 20}")))
+    with contextlib.closing(Postgres("fsync=off", f"max_connections={arguments.shards + 20}")) as postgres:
         postgres.environment["MNEME_INDEX_KEY"] = "key"
         path, address = postgres.home / "set.jsonl", f"127.0.0.1:{free_port()}"
         sizes = ["--memories", str(arguments.memories), "--questions", "20", "--conversations", "1"]
@@ -101,12 +97,9 @@ def main() -> None:
             check=True)
         rows = [json.loads(line) for line in path.read_bytes().splitlines()]
         flags = ["--shared-index", f"http://{address}", "--shared-index-shards", str(arguments.chosen)]
-        nodes = []
-        for _ in range(arguments.shards):
-            nodes.append(Node(postgres, *flags, "--rerank", "off", models=MODELS))
-            stack.callback(nodes[-1].kill)
+        nodes = [Node(postgres, *flags, "--rerank", "off", models=MODELS) for _ in range(arguments.shards)]
         load(postgres, nodes, rows)
-        stack.callback(Indexer(postgres, nodes[0].endpoint, "postgresql:///postgres", "--listen", address).kill)
+        Indexer(postgres, nodes[0].endpoint, "postgresql:///postgres", "--listen", address)
         run(postgres, nodes[0], "mneme-index", "wait", "--vectors", "--timeout", "1800")
         pending = "SELECT count(*) FROM mneme.vectors_1 WHERE NOT indexed"
         until("the HNSW index", lambda: postgres.sql("postgres", pending) == "0", seconds=600)

@@ -21,7 +21,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from servers import Postgres, Process, free_port, until
+from servers import Cluster, Postgres, Process, request, until
 
 NAMESPACES = ["shared/a", "shared/b", "private"]
 STREAM_CHANGES = 2_000
@@ -62,27 +62,18 @@ class Campaign:
     def __init__(self, seed: int, models: str, mutant: int) -> None:
         self.random, self.models, self.mutant = random.Random(seed), models, mutant
         self.postgres = Postgres("fsync=off")
-        self.ports, self.raft_ports = [free_port() for _ in range(3)], [free_port() for _ in range(3)]
-        self.nodes: dict[int, Process] = {}
+        self.postgres.environment["MNEME_MUTANT"] = f"M{mutant}" if mutant in MUTANTS_OF_NODES else ""
+        self.cluster = Cluster(self.postgres, [[]] * 3, models)
+        self.ports, self.nodes = self.cluster.ports, self.cluster.nodes
         self.indexers: dict[int, Process] = {}
         self.admin, self.reader, self.reach, self.writes = "", "", "", 0
         self.is_over, self.writing = False, threading.Lock()
 
     def close(self) -> None:
         self.is_over = True
-        for process in (*self.indexers.values(), *self.nodes.values()):
-            process.kill()
         self.postgres.close()
 
     # The processes
-
-    def start_node(self, place: int) -> None:
-        flags = [f"--peer={number + 1}=127.0.0.1:{port}" for number, port in enumerate(self.raft_ports)]
-        variables = {"XDG_CACHE_HOME": self.models} if self.models else {"MNEME_EMBEDDINGS": "off"}
-        variables["MNEME_MUTANT"] = f"M{self.mutant}" if self.mutant in MUTANTS_OF_NODES else ""
-        self.nodes[place] = Process(
-            self.postgres, "mneme", "serve", "--exit-with-parent", f"--port={self.ports[place]}",
-            f"--node-id={place + 1}", f"--data-dir={self.postgres.home}/node-{place}", *flags, **variables)
 
     def settings(self, first: int = 0) -> dict[str, str]:
         return {
@@ -107,13 +98,10 @@ class Campaign:
 
     def attempt(self, method: str, path: str, body: object = None, seconds: float = 10) -> tuple[int, Any]:
         """Asks a random node. The status is 503 if that does not answer."""
-        headers = {"Content-Type": "application/json"} | ({"X-API-Key": self.admin} if self.admin else {})
-        connection = http.client.HTTPConnection("127.0.0.1", random.choice(self.ports), timeout=seconds)
+        headers = {"X-API-Key": self.admin} if self.admin else {}
         try:
-            with contextlib.closing(connection):
-                connection.request(method, path, None if body is None else json.dumps(body), headers)
-                response = connection.getresponse()
-                return response.status, json.loads(response.read())
+            status, text = request(random.choice(self.ports), method, path, body, headers, seconds)
+            return status, json.loads(text)
         except (OSError, http.client.HTTPException):
             return 503, None
 
@@ -177,7 +165,7 @@ class Campaign:
         place = self.leader()
         self.nodes[place].kill()
         self.rest()
-        self.start_node(place)
+        self.cluster.restart(place)
 
     def pause_indexer(self) -> None:
         for indexer in self.indexers.values():
@@ -287,8 +275,6 @@ class Campaign:
             raise Finding("verify", verified.stdout)
 
     def run(self, rounds: int, others: list[str]) -> None:
-        for place in range(3):
-            self.start_node(place)
         self.call("GET", "/api/v2/feed")
         self.call("PUT", "/api/v2/retention", {"stream_changes": STREAM_CHANGES})
         key = {"agent_id": "admin", "grants": [{"may": ["admin"], "in": "**"}]}

@@ -1,17 +1,13 @@
 """Tests of mneme-index on a fleet of real nodes. `make try-index` runs them, with pgvector and the default model."""
 
-import contextlib
-import http.client
 import json
-import os
 import random
 import unittest
 import urllib.parse
 from typing import Any
 
-from servers import ROOT, IndexTest, Node, Process, free_port, until
+from servers import MODELS, IndexTest, Node, Process, free_port, request, until
 
-MODELS = os.environ.get("MNEME_MODELS", str(ROOT / ".build/test-models"))
 KEY = "index-SECRET"
 OWNERS = "SELECT string_agg(cluster || ':' || title, ' ' ORDER BY title, cluster) FROM mneme.memories"
 TOPICS = {
@@ -47,10 +43,7 @@ class Fleet(IndexTest):
         until(owners, lambda: self.sql(OWNERS) == owners, seconds=20)
 
     def locate(self, key: str, body: object) -> tuple[int, str]:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)) as connection:
-            connection.request("POST", "/v1/locate", json.dumps(body), {"Authorization": f"Bearer {key}"})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
+        return request(self.port, "POST", "/v1/locate", body, {"Authorization": f"Bearer {key}"})
 
     @staticmethod
     def recall(node: Node, text: str, options: str = "") -> Any:

@@ -3,71 +3,43 @@
 MNEME_BUILD names the directory of the executables, and POSTGRES_BIN that of PostgreSQL's (by default Debian's).
 """
 
-import contextlib
 import glob
-import http.client
-import itertools
-import json
 import os
 import re
 import shutil
-import signal
-import socket
 import subprocess
-import tempfile
-import time
+import sys
 import unittest
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
 
-ROOT = Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from processes import ROOT, Cluster, Node, Process, Sandbox, free_port, numbers, request, until  # noqa: E402
+
+# The scripts of this folder import these from here.
+__all__ = ["ROOT", "Cluster", "Node", "Process", "free_port", "request", "until"]
+
 BUILD = Path(os.environ.get("MNEME_BUILD", ROOT / ".build/debug")).resolve()
 TOOLS = os.environ.get("POSTGRES_BIN") or max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
 PASSWORD = "tiger-7-SECRET"
-Value = TypeVar("Value")
-numbers = itertools.count(1)
+MODELS = os.environ.get("MNEME_MODELS", str(ROOT / ".build/test-models"))
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
-def until(what: str, look: Callable[[], Value | None], seconds: float = 60) -> Value:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        if found := look():
-            return found
-        time.sleep(0.05)
-    raise AssertionError(f"not within {seconds} s: {what}")
-
-
-def request(port: int, method: str, path: str, body: object = None) -> tuple[int, str]:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
-        payload = None if body is None else json.dumps(body)
-        connection.request(method, path, payload, {"Content-Type": "application/json"})
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-
-
-class Postgres:
+class Postgres(Sandbox):
     """A server that asks for a password, and whose default collation is a language's."""
 
     def __init__(self, *settings: str) -> None:
         assert TOOLS, "PostgreSQL is not installed; run: apt-get install postgresql"
         # PostgreSQL refuses to run as root, and another user may be unable to enter root's TMPDIR.
         self.user = "nobody" if os.getuid() == 0 else None
-        self.home = Path(tempfile.mkdtemp(prefix="mneme-pg", dir="/tmp" if self.user else None))
+        super().__init__("/tmp" if self.user else None, BUILD / "mneme")
         self.port, self.settings = free_port(), settings
         (self.home / "password").write_text(PASSWORD)
         if self.user:
             shutil.chown(self.home, self.user)
             shutil.chown(self.home / "password", self.user)
-        self.environment = {name: value for name, value in os.environ.items() if not re.match("PG|MNEME_|XDG_", name)}
         self.environment.update(
             PGHOST="127.0.0.1", PGPORT=str(self.port), PGUSER="owner", PGPASSWORD=PASSWORD, PGCLIENTENCODING="UTF8",
-            HOME=str(self.home), PATH=f"{BUILD}:{TOOLS}:{os.environ['PATH']}")
+            PATH=f"{BUILD}:{TOOLS}:{os.environ['PATH']}")
         self.control(
             "initdb", "--username=owner", "--pwfile=password", "--auth=scram-sha-256", "--encoding=UTF8", "--no-sync",
             "--locale=C", "--locale-provider=icu", "--icu-locale=en")
@@ -86,59 +58,13 @@ class Postgres:
         self.control("pg_ctl", "stop", "--mode=immediate")
 
     def close(self) -> None:
+        self.kill_all()
         self.stop()
-        shutil.rmtree(self.home)
+        super().close()
 
     def sql(self, database: str, text: str) -> str:
         command = [f"{TOOLS}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", database]
         return subprocess.check_output(command, input=text, text=True, env=self.environment).strip()
-
-
-class Process:
-    """A program in the background, with its output in a file."""
-
-    def __init__(self, postgres: Postgres, *command: str, **variables: str) -> None:
-        self.path = postgres.home / f"output-{next(numbers)}"
-        with self.path.open("wb") as output:
-            self.child = subprocess.Popen(
-                command, stdout=output, stderr=output, env=postgres.environment | variables, start_new_session=True)
-
-    def log(self) -> str:
-        return self.path.read_text()
-
-    def logged(self, pattern: str) -> re.Match[str]:
-        try:
-            return until(pattern, lambda: re.search(pattern, self.log()))
-        except AssertionError as error:
-            raise AssertionError(f"{error}, in:\n{self.log()}") from None
-
-    def kill(self) -> None:
-        """Also kills what the program has started."""
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(self.child.pid, signal.SIGKILL)
-        self.child.wait()
-
-
-class Node(Process):
-    def __init__(self, postgres: Postgres, *flags: str, data: str = "", models: str = "") -> None:
-        self.data = data or str(postgres.home / f"node-{next(numbers)}")
-        variables = {"XDG_CACHE_HOME": models} if models else {"MNEME_EMBEDDINGS": "off"}
-        super().__init__(
-            postgres, "mneme", "serve", "--exit-with-parent", "--port", "0", "--data-dir", self.data, *flags,
-            **variables)
-        self.port = int(self.logged(r"ready: https?://127.0.0.1:(\d+) ")[1])
-        self.endpoint = f"127.0.0.1:{self.port}"
-
-    def call(self, method: str, path: str, body: object = None) -> Any:
-        status, text = request(self.port, method, path, body)
-        assert status < 300, (status, text)
-        return json.loads(text)
-
-    def store(self, title: str, content: str = "text", **fields: object) -> str:
-        return str(self.call("POST", "/api/v1/memories", dict(fields, title=title, content=content))["id"])
-
-    def link(self, source: str, target: str) -> None:
-        self.call("POST", "/api/v1/links", {"source_id": source, "target_id": target, "relation": "related_to"})
 
 
 class Indexer(Process):

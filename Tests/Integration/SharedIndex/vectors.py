@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import json
-import os
 import socket
 import struct
 import threading
@@ -11,9 +10,8 @@ import unittest
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from servers import PASSWORD, ROOT, IndexTest, until
+from servers import MODELS, PASSWORD, IndexTest, until
 
-MODELS = os.environ.get("MNEME_MODELS", str(ROOT / ".build/test-models"))
 HNSW = "SELECT indexrelid::regclass FROM pg_index WHERE indisvalid AND indexrelid::regclass::text LIKE '%hnsw'"
 
 
