@@ -122,10 +122,18 @@ public struct PromiseRun {
             .delete(DeleteCommand(id: memory.id, expectedVersion: isConditional ? memory.version : nil)), node)
         switch clocks.random.next(below: 3) {
         case 0: return
-        case 1: try commit(.update(UpdateCommand(id: memory.id, content: "newer", at: timestamp(node))), node: node)
-        default: try commit(.update(UpdateCommand(id: memory.id, namespace: "strict", at: timestamp(node))), node: node)
+        case 1: try change(UpdateCommand(id: memory.id, content: "newer", at: timestamp(node)), node)
+        default: try change(UpdateCommand(id: memory.id, namespace: "strict", at: timestamp(node)), node)
         }
         try decide(node)
+    }
+
+    /// Updates a memory in "approved". Its policy is lifted meanwhile at the levels at which it would deny the update.
+    private mutating func change(_ update: UpdateCommand, _ node: Int) throws {
+        guard level >= FeatureLevel.policyEnforcement else { return try commit(.update(update), node: node) }
+        try setPolicy("approved", to: #"{"approver":"human","delete":"any","promote":"any","write":"any"}"#)
+        try commit(.update(update), node: node)
+        try setPolicy("approved")
     }
 
     private mutating func requestApproval(_ action: GovernedCommand.Action, _ node: Int) throws {
@@ -227,7 +235,7 @@ public struct PromiseRun {
             expiresAt: trueTimestamp(plusSeconds: 604_800), metadata: #"{"agent_id":"ada"}"#)
     }
 
-    private mutating func setPolicy(_ namespace: String) throws {
+    private mutating func setPolicy(_ namespace: String, to policy: String? = nil) throws {
         let memory = try machine.store.read { reader throws(StoreError) in
             try reader.memories(afterRow: 0, limit: StoreReader.limitMax).map(\.memory).first {
                 $0.title == "rules of \(namespace)"
@@ -242,7 +250,7 @@ public struct PromiseRun {
             .setStandard(
                 StandardCommand(
                     namespace: namespace, memoryID: memory?.id, placeholderID: "standard-\(index)", parent: nil,
-                    policy: policies[namespace]
+                    policy: policy ?? policies[namespace]
                         ?? #"{"approver":{"consensus":\#(votes)},"delete":"any","promote":"any","write":"approve"}"#,
                     at: timestamp(0))),
             node: 0)
