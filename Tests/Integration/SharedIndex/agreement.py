@@ -78,6 +78,9 @@ def measure(node: Node, shards: int, questions: list[Any], ranking: str) -> floa
         print(
             f"  {name}: R@10 {100 * statistics.mean(found[everywhere]):.1f}, "
             f"median {1000 * statistics.median(seconds[everywhere]):.0f} ms", flush=True)
+    # A recall that asks all shards agrees with itself, so an index that times out would otherwise pass.
+    if 2 * asked.count(shards) > len(asked):
+        sys.exit("the index chose the shards for less than half of the questions; run this on a quieter machine")
     return shared / expected
 
 
