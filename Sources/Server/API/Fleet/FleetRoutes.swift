@@ -3,11 +3,11 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The routes that found a fleet, add, replace and remove its shards, and describe it. Each may be repeated.
+/// The routes that create a fleet, add, replace and remove its shards, and describe it. Each may be repeated.
 enum FleetRoutes {
     static let all = [
         Route("GET", "/fleet/v1/status", .admin, status),
-        Route("POST", "/fleet/v1/init", .admin, found),
+        Route("POST", "/fleet/v1/init", .admin, create),
         Route("POST", "/fleet/v1/shards", .admin, add),
         Route("POST", "/fleet/v1/shards/{name}/replace", .admin, replace),
         Route("DELETE", "/fleet/v1/shards/{name}", .admin, remove),
@@ -18,7 +18,7 @@ enum FleetRoutes {
         return APIResponse(200, try await document(call.operations.fleetOverview(call.caller)))
     }
 
-    private static func found(_ call: RouteCall) async throws -> APIResponse {
+    private static func create(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["name", "addresses"], needsBody: true)
         let name = try fields.requiredText("name")
         return try await call.operations.foundFleet(as: name, at: fields.requiredTexts("addresses"), call.caller)
