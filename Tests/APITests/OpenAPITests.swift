@@ -10,17 +10,19 @@ import Testing
 struct OpenAPITests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../../"
 
-    @Test func `every route has one uniquely named description in Sources/Server/API/OpenAPI`() {
-        let described = RouteDescription.groups.flatMap(\.value)
-        let (labels, routes) = (described.map(\.label), Route.all.map(\.label) + ["POST /mcp"])
-        #expect(Set(routes).subtracting(labels) == [])
-        #expect(Set(labels).subtracting(routes) == [])
-        #expect(Set(labels).count == described.count && Set(described.map(\.name)).count == described.count)
+    @Test func `no two routes have the same operation id, or the same method and path`() {
+        let routes = Route.all + [Route.mcp { _ in APIResponse(status: 200) }]
+        #expect(Set(routes.map(\.label)).count == routes.count)
+        #expect(Set(routes.map { $0.describe().id }).count == routes.count)
     }
 
-    @Test func `a route without a description is still listed`() {
-        let document = OpenAPIDocument.json(of: [Route("PUT", "/new/{id}", .write, { _ in APIResponse(status: 200) })])
+    @Test func `a route is listed from its declaration alone`() {
+        let route = Route(
+            "PUT", "/new/{id}", .write, { _ in APIResponse(status: 200) }, id: "putNew", tag: .node, summary: "Put",
+            responses: [200: .text])
+        let document = OpenAPIDocument.json(of: [route])
         let operation = document["paths"]?["/new/{id}"]?["put"]
+        #expect(operation?["operationId"] == "putNew")
         #expect(operation?["x-mneme-roles"] == ["write"])
         #expect(operation?["parameters"]?.arrayValue?.first?["name"] == "id")
     }

@@ -1,18 +1,16 @@
 import HTTPServer
-import MCP
 import Operations
 
-/// One entry in the HTTP route table: a method, a path pattern, the required permission and a handler.
+/// One entry in the HTTP route table: a method, a path, the required permission, a handler and a description.
 ///
 /// To add a route:
 /// 1. Implement its logic as a method of `MemoryOperations`, which MCP tools can then share.
-/// 2. Add a `Route` beside its handler in a `*Routes` enum, in `API/Routes` or `API/Admin`, and make sure that
-///    `Route.all` includes its array. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
-/// 3. Add a `RouteDescription` with the same method and path in `API/OpenAPI`. `OpenAPITests` fails without one.
-/// 4. List it in `docs/reference/permissions.md`, and call it in `Tests/Integration/ExternalTools/openapi.py`.
-/// 5. If one shard of a fleet must serve it, begin its operation with a check from `Operations/Fleet/Ownership.swift`.
+/// 2. Add a `Route` beside its handler in a `*Routes` enum, in `API/Routes`, `API/Admin` or `API/Fleet`. A new enum
+///    goes into `Route.all`. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
+/// 3. List it in `docs/reference/permissions.md`, and call it in `Tests/Integration/ExternalTools/openapi.py`.
+/// 4. If one shard of a fleet must serve it, begin its operation with a check from `Operations/Fleet/Ownership.swift`.
 ///    List it in the table of `docs/reference/fleet-routing.md`.
-/// 6. Run `make openapi` to regenerate `docs/openapi.json`.
+/// 5. Run `make openapi` to regenerate `docs/openapi.json`.
 ///
 /// `MemoryAPI` authenticates the caller and checks `access` before it calls the handler.
 struct Route: Sendable {
@@ -29,14 +27,28 @@ struct Route: Sendable {
     var access: Access
     var optionHeaders: OptionHeaders
     var handler: Handler
+    /// Builds the description on demand, so that a node builds no schemas unless it serves the OpenAPI document.
+    let describe: @Sendable () -> RouteDescription
     private(set) var acceptsLargeBodies = false
 
+    /// Declares a route. `RouteDescription` explains the parameters from `id` on.
     /// - Parameter optionHeaders: Defaults to `.consistency` for reads, `.idempotency` for writes and approvals, and
     ///   `.ignored` otherwise.
     init(
         _ method: String, _ pattern: String, _ access: Access, _ handler: @escaping Handler,
-        optionHeaders: OptionHeaders? = nil
+        optionHeaders: OptionHeaders? = nil, id: String, tag: RouteDescription.Tag, summary: String,
+        query: @autoclosure @escaping @Sendable () -> Shape = [:],
+        headers: @autoclosure @escaping @Sendable () -> Shape = [:],
+        body: @autoclosure @escaping @Sendable () -> Shape? = nil, bodyType: String = "application/json",
+        responses: @autoclosure @escaping @Sendable () -> [Int: Shape], responseType: String = "application/json",
+        traits: [RouteDescription.Trait] = []
     ) {
+        describe = {
+            RouteDescription(
+                id: id, tag: tag, summary: summary, query: query(), headers: headers(), body: body(),
+                bodyType: bodyType, responses: responses(), responseType: responseType, traits: traits
+            ).expandingTraits()
+        }
         self.method = method
         self.pattern = pattern
         self.access = access
@@ -68,29 +80,20 @@ struct Route: Sendable {
     /// Whether all changes of the route are log commands, which apply can check against `If-Lease`.
     var honorsLease: Bool { optionHeaders == .idempotency || (method != "GET" && [.write, .sync].contains(access)) }
 
-    /// Creates the MCP route. The required permission depends on the tool, so only the operations check it.
-    static func mcp(_ handler: @escaping Handler) -> Route {
-        Route("POST", MCPHandler.path, .open, handler, optionHeaders: .idempotency)
-    }
-
     /// The 55 routes of v0.6.3.
     static let compatible = Array(
         [
             InfoRoutes.all, MemoryRoutes.all, SearchRoutes.all, LifecycleRoutes.all, GraphRoutes.all,
-            NamespaceRoutes.all,
-            ApprovalRoutes.all, MessageRoutes.all, TransferRoutes.all, SyncRoutes.all,
+            NamespaceRoutes.all, ApprovalRoutes.all, MessageRoutes.all, TransferRoutes.all, SyncRoutes.all,
         ].joined())
 
     /// All routes except those for MCP and for calls between shards, which `MemoryAPI` adds.
     static let all = Array(
         [
             compatible, MessageRoutes.sdkOnly, TransferRoutes.databaseImport, NodeRoutes.all, ProbeRoutes.all,
-            ModelRoutes.all,
-            MembershipRoutes.all,
-            BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, SubtreeRoutes.all,
-            HistoryRoutes.all,
-            WatchRoutes.all, FleetRoutes.all, ShardRoutes.all, FeedRoutes.all, RecordRoutes.all,
-            ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
+            ModelRoutes.all, MembershipRoutes.all, BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all,
+            AuditRoutes.all, SubtreeRoutes.all, HistoryRoutes.all, WatchRoutes.all, FleetRoutes.all, ShardRoutes.all,
+            FeedRoutes.all, RecordRoutes.all, ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
             MoveRoutes.all, OpenAPIDocument.routes,
         ].joined())
 }

@@ -5,12 +5,27 @@ import Operations
 
 /// The routes for the audit log and for signers, the public keys with which agents sign their writes.
 enum AuditRoutes {
-    static let all = [
-        Route("GET", "/api/v2/audit", .audit, audit, optionHeaders: .consistency),
-        Route("GET", "/api/v2/signers", .read, signers),
-        Route("POST", "/api/v2/signers", .write, register),
-        Route("GET", "/api/v2/signers/{name}", .read, signer),
-        Route("DELETE", "/api/v2/signers/{name}", .write, revoke),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v2/audit", .audit, audit, optionHeaders: .consistency, id: "listAudit", tag: .keys,
+            summary: "List audit log entries, newest first", query: Shapes.auditQuery,
+            responses: [200: Shapes.auditPage]),
+        Route(
+            "GET", "/api/v2/signers", .read, signers, id: "listSigners", tag: .keys,
+            summary: "List the public keys of agents",
+            responses: [200: ["signers": .list(Shapes.signer), "count": .count]]),
+        Route(
+            "POST", "/api/v2/signers", .write, register, id: "registerSigner", tag: .keys,
+            summary: "Register an agent's public key",
+            body: ["public_key": .text.described("Ed25519, in hex."), "agent_id?": .text, "label?": .text],
+            responses: [201: ["name": .text, "public_key": .text]], traits: [.changesSettings]),
+        Route(
+            "GET", "/api/v2/signers/{name}", .read, signer, id: "getSigner", tag: .keys, summary: "Read a public key",
+            responses: [200: Shapes.signer]),
+        Route(
+            "DELETE", "/api/v2/signers/{name}", .write, revoke, id: "revokeSigner", tag: .keys,
+            summary: "Revoke a public key", responses: [200: ["name": .text, "revoked": .flag]],
+            traits: [.changesSettings]),
     ]
 
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
@@ -87,4 +102,25 @@ enum AuditRoutes {
             "revoked": .bool(signer.isRevoked),
         ]
     }
+}
+
+private enum Shapes {
+    static let signer = Shape.object(["name": .text, "public_key": .text, "revoked": .flag]).named("Signer")
+
+    static let change = Shape.object([
+        "index": .count.described("The index of the log entry."), "at": .time, "kind": .text, "id": .text,
+        "namespace": .text.orNull, "other": .text.orNull,
+        "agent_id": .text.orNull, "key": .text.orNull, "address": .text.orNull, "origin": .text.orNull,
+        "detail": .text.orNull,
+    ]).named("Change")
+
+    static let auditQuery: Shape = [
+        "agent_id?": .text, "key?": .text, "id?": .text,
+        "namespace?": .text.described("`ops` and `ops/**` both include the namespaces below."), "since?": .writtenTime,
+        "until?": .writtenTime, "before?": .text.described("The `next` value of the previous page."), "limit?": .count,
+    ]
+
+    static let auditPage: Shape = [
+        "changes": .list(change), "count": .count, "next": .text.orNull, "forgotten_through_index": .count.orNull,
+    ]
 }

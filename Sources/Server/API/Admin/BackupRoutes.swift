@@ -4,7 +4,12 @@ import Operations
 
 /// The backup download route. Its response is byte for byte the file that `mneme backup` saves.
 enum BackupRoutes {
-    static let all = [Route("GET", "/cluster/v1/backup", .admin, backup)]
+    static let all: [Route] = [
+        Route(
+            "GET", "/cluster/v1/backup", .admin, backup, id: "getBackup", tag: .cluster,
+            summary: "Download a point-in-time backup, as a tar archive for mneme restore", responses: [200: .bytes],
+            responseType: "application/octet-stream")
+    ]
 
     private static func backup(_ call: RouteCall) async throws -> APIResponse {
         let copy = try await call.operations.backup(call.caller)

@@ -6,13 +6,30 @@ import Operations
 /// The routes that manage API keys and whether they are required. Unknown fields are rejected, because ignoring a
 /// misspelled limit or TTL would create a key with fewer restrictions than intended.
 enum KeyRoutes {
-    static let all = [
-        Route("GET", "/cluster/v1/keys", .admin, list),
-        Route("POST", "/cluster/v1/keys", .admin, create, optionHeaders: .idempotency),
-        Route("DELETE", "/cluster/v1/keys/{id}", .admin, revoke, optionHeaders: .idempotency),
-        Route("POST", "/cluster/v1/keys/{id}/rotate", .admin, rotate, optionHeaders: .idempotency),
-        Route("PUT", "/cluster/v1/access", .admin, require, optionHeaders: .idempotency),
-        Route("GET", "/api/v2/whoami", .open, whoAmI, optionHeaders: .consistency),
+    static let all: [Route] = [
+        Route(
+            "GET", "/cluster/v1/keys", .admin, list, id: "listKeys", tag: .keys, summary: "List the keys",
+            responses: [200: ["keys": .list(Shapes.key), "count": .count, "mode": Shape.keyMode]]),
+        Route(
+            "POST", "/cluster/v1/keys", .admin, create, optionHeaders: .idempotency, id: "createKey", tag: .keys,
+            summary: "Create a key; once the first key exists, authentication is required", body: Shapes.newKey,
+            responses: [201: Shapes.createdKey], traits: [.changesSettings]),
+        Route(
+            "DELETE", "/cluster/v1/keys/{id}", .admin, revoke, optionHeaders: .idempotency, id: "revokeKey", tag: .keys,
+            summary: "Revoke a key", responses: [200: ["id": .text, "revoked": .flag]], traits: [.changesSettings]),
+        Route(
+            "POST", "/cluster/v1/keys/{id}/rotate", .admin, rotate, optionHeaders: .idempotency, id: "rotateKey",
+            tag: .keys, summary: "Replace a key with a new one that has the same grants",
+            body: Shapes.credentialFields.adding(["grace_secs?": .count.described("How long the old key stays valid.")]
+            ), responses: [201: Shapes.createdKey], traits: [.optionalBody, .changesSettings]),
+        Route(
+            "PUT", "/cluster/v1/access", .admin, require, optionHeaders: .idempotency, id: "requireKeys", tag: .keys,
+            summary: "Set whether callers need a key", body: ["required": .flag], responses: [200: ["required": .flag]],
+            traits: [.changesSettings]),
+        Route(
+            "GET", "/api/v2/whoami", .open, whoAmI, optionHeaders: .consistency, id: "whoAmI", tag: .keys,
+            summary: "Read the caller's own key or token; `id` is null if it has none",
+            responses: [200: .either(Shapes.key, ["agent_id": .text.orNull, "id": .text.orNull])]),
     ]
 
     private static let inputFields = [
@@ -134,4 +151,36 @@ extension AuthStatus {
         add("refused_total", .counter, refusalCount, "Requests rejected because they had no valid key.")
         add("required", .gauge, mode == .required ? 1 : 0, "1 when this node requires authentication.")
     }
+}
+
+private enum Shapes {
+    static let grant = Shape.object([
+        "may": .list(Shape.choice(Access.all.names).named("Role")), "in": .text.described("`ops`, `ops/**` or `**`."),
+    ]).named("Grant")
+
+    static let keySettings: Shape = [
+        "agent_id": .text, "grants": .list(grant), "requests_per_second?": .count, "bytes_per_second?": .count,
+        "waiting_requests?": .count,
+    ]
+
+    /// The credential fields of a new key. If none of the first four is given, the node generates a secret.
+    static let credentialFields: Shape = [
+        "secret_sha256?": .text, "certificate_sha256?": .text, "certificate_name?": .text,
+        "issuer_public_key?": .text.described("Ed25519, in hex. It signs tokens; `agent_id` may then end in `*`."),
+        "ttl_secs?": .count,
+    ]
+
+    static let newKey = keySettings.adding(credentialFields).adding([
+        "gradually?": .flag.described("If this is the first key, keep allowing callers without a key.")
+    ]).named("NewKey")
+
+    static let key = keySettings.adding([
+        "id": .text, "proof": .choice(["secret", "certificate", "subject", "issuer", "token"]), "created_at": .time,
+        "expires_at": .time.orNull, "state": .choice(["valid", "expired", "revoked"]),
+    ]).named("Key")
+
+    static let createdKey = key.adding([
+        "mode": Shape.keyMode, "secret?": .text.described("Returned only in this response."),
+    ])
+    .named("MadeKey")
 }

@@ -6,13 +6,27 @@ import Operations
 /// The routes for cluster membership and leadership. A change returns 200 if it has finished, and 202 if it is still in
 /// progress.
 enum MembershipRoutes {
-    static let all = [
-        Route("GET", "/cluster/v1/members", .monitor, members),
-        Route("POST", "/cluster/v1/members", .admin, add),
-        Route("DELETE", "/cluster/v1/members/{id}", .admin, remove),
-        Route("POST", "/cluster/v1/members/{id}/promote", .admin, promote),
-        Route("POST", "/cluster/v1/change", .admin, changeMany),
-        Route("POST", "/cluster/v1/transfer", .admin, transfer),
+    static let all: [Route] = [
+        Route(
+            "GET", "/cluster/v1/members", .monitor, members, id: "listMembers", tag: .cluster,
+            summary: "List the members", responses: [200: Shapes.membership]),
+        Route(
+            "POST", "/cluster/v1/members", .admin, add, id: "addMember", tag: .cluster, summary: "Add a member",
+            body: Shapes.addition.adding(Shapes.wait), responses: Shapes.outcomes),
+        Route(
+            "DELETE", "/cluster/v1/members/{id}", .admin, remove, id: "removeMember", tag: .cluster,
+            summary: "Remove a member", body: Shapes.wait, responses: Shapes.outcomes, traits: [.optionalBody]),
+        Route(
+            "POST", "/cluster/v1/members/{id}/promote", .admin, promote, id: "promoteMember", tag: .cluster,
+            summary: "Promote a learner to voter", body: Shapes.wait, responses: Shapes.outcomes,
+            traits: [.optionalBody]),
+        Route(
+            "POST", "/cluster/v1/change", .admin, changeMany, id: "changeMembers", tag: .cluster,
+            summary: "Change several members at once", body: Shapes.plan, responses: Shapes.outcomes),
+        Route(
+            "POST", "/cluster/v1/transfer", .admin, transfer, id: "transferLeadership", tag: .cluster,
+            summary: "Transfer leadership to another node", body: Shapes.wait.adding(["to?": .count]),
+            responses: [200: ["leader_id": .count, "term": .count, "milliseconds": .count]], traits: [.optionalBody]),
     ]
     /// The default `wait_ms` of a membership change.
     private static let changeWaitMilliseconds = 10_000
@@ -132,4 +146,37 @@ enum MembershipRoutes {
         }
         return .object(object)
     }
+}
+
+private enum Shapes {
+    static let membership = Shape.object([
+        "cluster_id": .text, "cluster_identity": .text.orNull, "node_id": .count, "leader_id": .count.orNull,
+        "term": .count, "joint": .flag, "feature_level": .count, "next_free_id": .count, "members": .list(Shape.member),
+        "skipped_ids": Shape.list(["first": .count, "last": .count]).described(
+            "The ranges of ids below `next_free_id` that no node has had."),
+    ]).named("Membership")
+
+    static let wait: Shape = [
+        "wait_ms?": .integer.range(0...Int(ClusterBody.waitMillisecondsMax)).described(
+            "How long to wait for the change to finish.")
+    ]
+
+    static let addition = Shape.object([
+        "address": .text.described("The host:port of the node's Raft listener."), "id?": .count,
+        "priority?": Shape.memberPriority,
+        "learner?": .flag, "replaces?": .count,
+        "region?": .text.described("Needed if the cluster stores a subtree that is bound to regions."),
+    ]).named("NewMember")
+
+    static let plan = wait.adding([
+        "add?": .list(addition), "remove?": .list(.count), "promote?": .list(.count),
+        "priorities?": .map(Shape.memberPriority),
+    ])
+
+    static let outcome = Shape.object([
+        "state": .choice(["done", "under way"]), "index": .count.orNull, "ids": .list(.count), "id?": .count,
+        "cluster": membership, "pending?": .text, "watch?": .text,
+    ]).named("ChangeOutcome")
+
+    static let outcomes = [200: outcome, 202: outcome]
 }

@@ -5,10 +5,24 @@ import Operations
 
 /// The routes that change and check the cluster's embedding model, and the `model` field of the node status.
 enum ModelRoutes {
-    static let all = [
-        Route("PUT", "/cluster/v1/model", .admin, use, optionHeaders: .idempotency),
-        Route("DELETE", "/cluster/v1/model", .admin, clear, optionHeaders: .idempotency),
-        Route("GET", "/cluster/v1/model", .monitor, check, optionHeaders: .ignored),
+    static let all: [Route] = [
+        Route(
+            "PUT", "/cluster/v1/model", .admin, use, optionHeaders: .idempotency, id: "useModel", tag: .node,
+            summary: "Change the cluster's embedding model",
+            body: [
+                "name": .text, "force?": .flag.described("Proceed even if some members lack the model's files."),
+                "endpoint?": .text.described("The URL of an OpenAI-compatible API that serves the model."),
+                "query_prefix?": .text, "document_prefix?": .text,
+                "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
+            ], responses: [200: Shapes.modelChange, 202: Shapes.modelChange], traits: [.changesSettings]),
+        Route(
+            "DELETE", "/cluster/v1/model", .admin, clear, optionHeaders: .idempotency, id: "clearModel", tag: .node,
+            summary: "Let each node's own settings choose its embedding model", responses: [200: ["cleared": .flag]],
+            traits: [.changesSettings]),
+        Route(
+            "GET", "/cluster/v1/model", .monitor, check, optionHeaders: .ignored, id: "checkModel", tag: .node,
+            summary: "Check the embedding endpoint, and list the texts that it refused",
+            responses: [200: Shape.modelStatus]),
     ]
 
     private static let endpointSettings = ["query_prefix", "document_prefix", "max_input_bytes"]
@@ -91,4 +105,10 @@ enum ModelRoutes {
             "nodes": .array(nodes), "warnings": .strings(status.modelWarnings),
         ]
     }
+}
+
+private enum Shapes {
+    static let modelChange = Shape.object([
+        "model": .text, "state": .choice(["done", "under way"]), "warning": .text.orNull,
+    ]).named("ModelChange")
 }

@@ -6,14 +6,36 @@ import Version
 
 /// The `/cluster/v1` routes for this node's status, metrics, digests, peers and webhooks.
 enum NodeRoutes {
-    static let all = [
-        Route("GET", "/cluster/v1/status", .monitor, status),
-        Route("GET", "/cluster/v1/metrics", .monitor, ownMetrics),
-        Route("GET", "/cluster/v1/digests", .admin, digests),
-        Route("GET", "/cluster/v1/digests/{table}", .admin, rowDigests),
-        Route("GET", "/cluster/v1/webhooks", .admin, webhooks, optionHeaders: .consistency),
-        Route("POST", "/cluster/v1/webhooks/{id}/resend", .admin, resend, optionHeaders: .consistency),
-        Route("DELETE", "/cluster/v1/peers", .admin, forgetPeer),
+    static let all: [Route] = [
+        Route(
+            "GET", "/cluster/v1/status", .monitor, status, id: "getStatus", tag: .node,
+            summary: "Read this node's status; needs no leader", responses: [200: Shapes.status]),
+        Route(
+            "GET", "/cluster/v1/metrics", .monitor, ownMetrics, id: "getNodeMetrics", tag: .node,
+            summary: "Read the metrics except those named ai_memory_*", responses: [200: .text],
+            responseType: "text/plain"),
+        Route(
+            "GET", "/cluster/v1/digests", .admin, digests, id: "getDigests", tag: .node,
+            summary: "Read the digests used to compare replicas", query: ["tables?": .flag],
+            responses: [200: Shapes.digests]),
+        Route(
+            "GET", "/cluster/v1/digests/{table}", .admin, rowDigests, id: "getRowDigests", tag: .node,
+            summary: "Read the digest of each row of a table", query: ["offset?": .count, "limit?": .count],
+            responses: [
+                200: ["applied_index": .count, "rows": Shape.list(.texts).described("Pairs of a key and a digest.")]
+            ]),
+        Route(
+            "GET", "/cluster/v1/webhooks", .admin, webhooks, optionHeaders: .consistency, id: "listWebhooks",
+            tag: .cluster, summary: "List webhooks with their pending and dead-lettered deliveries",
+            responses: [200: ["webhooks": .list(Shapes.webhook), "count": .count]]),
+        Route(
+            "POST", "/cluster/v1/webhooks/{id}/resend", .admin, resend, optionHeaders: .consistency,
+            id: "resendWebhook", tag: .cluster, summary: "Resend one delivery, or all dead-lettered deliveries",
+            body: ["delivery?": .text], responses: [200: ["id": .text, "resent": .count]], traits: [.optionalBody]),
+        Route(
+            "DELETE", "/cluster/v1/peers", .admin, forgetPeer, id: "forgetPeer", tag: .cluster,
+            summary: "Delete the replication offset of a federation peer", query: ["address": .text],
+            responses: [200: ["address": .text, "forgotten": .flag]]),
     ]
 
     private static func status(_ call: RouteCall) async throws -> APIResponse {
@@ -218,4 +240,71 @@ enum NodeRoutes {
         let result = try await call.operations.forgetPeer(address: address, call.caller)
         return result.response(200, ["address": .string(address), "forgotten": true])
     }
+}
+
+private enum Shapes {
+    static let webhook = Shape.object([
+        "id": .text, "url": .text, "waiting": .count, "told_index": .count.orNull,
+        "refused": .list(["delivery": .text, "memory_id": .text, "reason": .text]),
+    ]).named("Webhook")
+
+    static let shardStatus: Shape = [
+        "fleet_id": .text, "name": .text, "is_root": .flag, "settings_version": .count,
+        "problem": .text.orNull.described("Why the node refuses the requests for its shard."),
+    ]
+
+    static let authStatus: Shape = [
+        "mode": Shape.keyMode, "warning": .text.orNull,
+        "without_key": .list(["address": .text, "agent_id": .text.orNull, "last_at": .time, "requests": .count]),
+    ]
+
+    static let clusterHealth = Shape.object([
+        "state": .choice(ClusterHealth.State.allCases.map(\.rawValue)), "summary": .text, "voters": .count,
+        "voters_alive": .count.orNull, "failures_tolerated": .count.orNull, "silent": .list(.count), "ready": .flag,
+        "zone_warning?": .text.orNull.described("Set if the loss of one zone would leave no majority."),
+        "not_ready_reason": .text.orNull,
+    ]).named("ClusterHealth")
+
+    static let storage = Shape.object([
+        "free_bytes": .count.orNull, "wanted_bytes": .count.orNull, "room_bytes": .count, "low": .flag,
+        "problems": .texts,
+        "parts": .map(["bytes": .count, "percent": .number, "budget_bytes": .count, "budget_percent": .number]),
+    ]).named("StorageStatus")
+
+    static let tls = Shape.object([
+        "clients": .text, "nodes": .text, "problems": .texts, "plain_nodes": .list(.count),
+        "plain_clients": .list(["address": .text, "seconds_ago": .integer]),
+        "certificates": .list(["use": .text, "fingerprint": .text, "expires_at": .text, "days_left": .integer]),
+    ]).named("TLSStatus")
+
+    static let peer = Shape.object([
+        "address": .text, "acked_at": .text.orNull, "acked_index": .count, "copying": .flag, "owed_changes": .count,
+        "refused_changes": .count, "failures_in_a_row": .count.orNull, "last_problem": .text.orNull,
+    ]).named("FederatedStore")
+
+    static let election = Shape.object([
+        "at": .time, "term": .count, "leader_id": .count, "leaderless_ms": .count.orNull,
+    ]).named("Election")
+
+    static let leaderState = Shape.object([
+        "applied_index": .count, "digest_prefix": .text, "heard_ms_ago": .count, "same": .flag.orNull,
+    ]).named("LeaderState")
+
+    static let status = Shape.object([
+        "node_id": .count, "cluster_id": .text, "role": .text, "membership": .text, "term": .count,
+        "leader_id": .count.orNull, "commit_index": .count, "applied_index": .count, "first_index": .count,
+        "last_index": .count, "digest": .text, "log_bytes": .count, "uptime_ms": .count,
+        "peers": .list(Shape.member), "keys": authStatus, "storage": storage.orNull,
+        "vectors": Shape.vectorStatus.orNull, "tls": tls.orNull, "elections": .list(election),
+        "leader_state": leaderState.orNull,
+        "version?": .text, "cluster_identity?": .text.orNull, "model?": Shape.modelStatus, "health?": clusterHealth,
+        "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
+        "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,
+        "shard?": shardStatus,
+    ]).named("NodeStatus")
+
+    static let digests: Shape = [
+        "recent": Shape.list(.list(.either(.count, .text))).described("Pairs of a log index and a digest."),
+        "applied_index?": .count, "tables?": .list(["table": .text, "rows": .count, "digest": .text]),
+    ]
 }

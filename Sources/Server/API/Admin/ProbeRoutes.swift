@@ -6,7 +6,15 @@ import Operations
 ///
 /// They reveal nothing about the store or the members, so they need no key and accept any `Host` header.
 enum ProbeRoutes {
-    static let all = [Route("GET", "/livez", .open, live), Route("GET", "/readyz", .open, ready)]
+    static let all: [Route] = [
+        Route(
+            "GET", "/livez", .open, live, id: "getLiveness", tag: .node,
+            summary: "Check that this node runs; needs no key", responses: [200: Shapes.passed]),
+        Route(
+            "GET", "/readyz", .open, ready, id: "getReadiness", tag: .node,
+            summary: "Check that this node knows a leader and has caught up; needs no key",
+            responses: [200: Shapes.passed, 503: ["status": .text, "reason": Shapes.unreadiness, "error": .text]]),
+    ]
     static let paths = all.map(\.pattern)
 
     private static func live(_ call: RouteCall) async throws -> APIResponse { APIResponse(200, ["status": "ok"]) }
@@ -16,4 +24,9 @@ enum ProbeRoutes {
         return APIResponse(
             503, ["error": .string(reason.explanation), "reason": .string(reason.rawValue), "status": "unavailable"])
     }
+}
+
+private enum Shapes {
+    static let unreadiness = Shape.choice(Unreadiness.allCases.map(\.rawValue))
+    static let passed: Shape = ["status": .text]
 }

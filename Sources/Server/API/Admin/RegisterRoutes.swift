@@ -5,9 +5,17 @@ import Operations
 
 /// The routes for registers: small binary values with compare-and-set based on ETags.
 enum RegisterRoutes {
-    static let all = [
-        Route("GET", "/cluster/v1/registers/{key}", .read, show),
-        Route("PUT", "/cluster/v1/registers/{key}", .write, put),
+    static let all: [Route] = [
+        Route(
+            "GET", "/cluster/v1/registers/{key}", .read, show, id: "getRegister", tag: .cluster,
+            summary: "Read a register", responses: [200: .bytes], responseType: "application/octet-stream",
+            traits: [.versioned]),
+        Route(
+            "PUT", "/cluster/v1/registers/{key}", .write, put, id: "setRegister", tag: .cluster,
+            summary: "Set a register's value (up to 65536 bytes)", headers: Shapes.condition, body: .bytes,
+            bodyType: "application/octet-stream",
+            responses: [200: ["key": .text, "version": .count], 409: ["error": .text, "version?": .count]],
+            traits: [.versioned]),
     ]
 
     private static func show(_ call: RouteCall) async throws -> APIResponse {
@@ -50,4 +58,10 @@ enum RegisterRoutes {
         case .exists: throw .badRequest("If-Match: * is not supported for registers; specify a version")
         }
     }
+}
+
+private enum Shapes {
+    static let condition = Shape.ifMatch.adding([
+        "If-None-Match?": Shape.text.described("`*` sets the register only if it does not exist.")
+    ])
 }

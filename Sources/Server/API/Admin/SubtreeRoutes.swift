@@ -5,10 +5,22 @@ import Operations
 
 /// The routes for subtree rules. In a fleet, a change returns 202 while some shards have not committed it.
 enum SubtreeRoutes {
-    static let all = [
-        Route("GET", "/api/v2/subtrees", .admin, list, optionHeaders: .consistency),
-        Route("PUT", "/api/v2/subtrees", .admin, set, optionHeaders: .idempotency),
-        Route("DELETE", "/api/v2/subtrees", .admin, remove, optionHeaders: .idempotency),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v2/subtrees", .admin, list, optionHeaders: .consistency, id: "listSubtreeRules", tag: .keys,
+            summary: "List the policies and regions of subtrees",
+            responses: [200: ["subtrees": .list(Shapes.rule), "count": .count]]),
+        Route(
+            "PUT", "/api/v2/subtrees", .admin, set, optionHeaders: .idempotency, id: "setSubtreeRule", tag: .keys,
+            summary: "Change a subtree's rule; an omitted field stays, and null removes it",
+            body: [
+                "pattern": .text.described("`org/finance/**` or `**`."), "governance?": Shape.policy.orNull,
+                "regions?": Shape.texts.orNull.described("The only regions in which the subtree may be stored."),
+            ], responses: [200: Shapes.rule], traits: [.changesSettings]),
+        Route(
+            "DELETE", "/api/v2/subtrees", .admin, remove, optionHeaders: .idempotency, id: "removeSubtreeRule",
+            tag: .keys, summary: "Remove a subtree's policy and regions", query: ["pattern": .text],
+            responses: [200: ["pattern": .text, "removed": .flag]], traits: [.changesSettings]),
     ]
     private static let policyFields = ["write", "promote", "delete", "approver", "attested"]
 
@@ -61,4 +73,10 @@ enum SubtreeRoutes {
             "regions": .strings(rule.regions), "set_by": .nullable(rule.author),
         ]
     }
+}
+
+private enum Shapes {
+    static let rule = Shape.object([
+        "pattern": .text, "governance": Shape.policy.orNull, "regions": .texts, "set_by": .text.orNull,
+    ]).named("SubtreeRule")
 }

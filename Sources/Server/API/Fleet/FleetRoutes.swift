@@ -5,12 +5,31 @@ import Operations
 
 /// The routes that create a fleet, add, replace and remove its shards, and describe it. Each may be repeated.
 enum FleetRoutes {
-    static let all = [
-        Route("GET", "/fleet/v1/status", .admin, status),
-        Route("POST", "/fleet/v1/init", .admin, create),
-        Route("POST", "/fleet/v1/shards", .admin, add),
-        Route("POST", "/fleet/v1/shards/{name}/replace", .admin, replace),
-        Route("DELETE", "/fleet/v1/shards/{name}", .admin, remove),
+    static let all: [Route] = [
+        Route(
+            "GET", "/fleet/v1/status", .admin, status, id: "getFleet", tag: .cluster,
+            summary: "Describe the fleet as this shard knows it", responses: [200: Shapes.status]),
+        Route(
+            "POST", "/fleet/v1/init", .admin, create, id: "foundFleet", tag: .cluster,
+            summary: "Make this cluster the root shard of a new fleet",
+            body: ["name": .text, "addresses": Shapes.addresses], responses: [200: ["name": .text]]),
+        Route(
+            "POST", "/fleet/v1/shards", .admin, add, id: "addShard", tag: .cluster,
+            summary: "Make an empty cluster a shard",
+            body: [
+                "name": .text, "addresses": Shapes.addresses, "key?": Shapes.key,
+                "dry_run?": .flag.described("Only checks the cluster. This needs no fleet."),
+            ], responses: [200: ["name": .text]], traits: [.changesSettings]),
+        Route(
+            "POST", "/fleet/v1/shards/{name}/replace", .admin, replace, id: "replaceShard", tag: .cluster,
+            summary: "Replace a shard with its restored backup",
+            body: [
+                "addresses": Shapes.addresses, "key?": Shapes.key,
+                "empty?": .flag.described("The cluster is a new one, and the shard's data is given up."),
+            ], responses: [200: ["name": .text, "warnings": .texts]], traits: [.changesSettings]),
+        Route(
+            "DELETE", "/fleet/v1/shards/{name}", .admin, remove, id: "removeShard", tag: .cluster,
+            summary: "Remove a shard that owns nothing", responses: [200: ["name": .text]], traits: [.changesSettings]),
     ]
 
     private static func status(_ call: RouteCall) async throws -> APIResponse {
@@ -90,4 +109,20 @@ enum FleetRoutes {
             "pattern": .string(subtree.prefix + "/**"),
         ]
     }
+}
+
+private enum Shapes {
+    static let addresses = Shape.texts.described("The base URLs of the cluster's nodes.")
+    static let subtree: Shape = ["pattern": .text, "buckets": .text.orNull]
+
+    static let key = Shape.text.described("An administrator's key of the empty cluster, if it requires one.")
+
+    static let status: Shape = [
+        "id": .text.orNull.described("Null outside a fleet."), "root": .text.orNull,
+        "shard": .text.orNull.described("The shard that answered."), "map_version": .count, "settings_version": .count,
+        "shards": .list(["name": .text, "addresses": addresses, "regions": .texts, "epoch": .count]),
+        "placements": .list(subtree.adding(["shard": .text])),
+        "move": subtree.adding(["number": .count, "from": .text, "to": .text, "phase": .text]).orNull,
+        "warnings": .texts,
+    ]
 }

@@ -5,12 +5,28 @@ import Operations
 
 /// The routes that move subtrees between the shards of a fleet.
 enum MoveRoutes {
-    static let all = [
-        Route("POST", "/fleet/v1/moves", .admin, begin, optionHeaders: .idempotency),
-        Route("GET", "/fleet/v1/moves/{number}", .admin, show),
-        Route("DELETE", "/fleet/v1/moves/{number}", .admin, abort),
-        Route("PUT", "/fleet/v1/hold", .admin, hold),
-        Route("DELETE", "/fleet/v1/hold", .admin, release),
+    static let all: [Route] = [
+        Route(
+            "POST", "/fleet/v1/moves", .admin, begin, optionHeaders: .idempotency, id: "beginMove", tag: .moves,
+            summary: "Begin to move a subtree to a shard, or estimate that move",
+            body: [
+                "pattern": .text.described("Such as `org/eu/**`."), "buckets?": .text.described("Such as `0-127`."),
+                "to": .text, "dry_run?": .flag,
+            ], responses: [200: Shapes.unchanged, 202: Shapes.move]),
+        Route(
+            "GET", "/fleet/v1/moves/{number}", .admin, show, id: "getMove", tag: .moves,
+            summary: "Read the state of a move", responses: [200: Shapes.move]),
+        Route(
+            "DELETE", "/fleet/v1/moves/{number}", .admin, abort, id: "abortMove", tag: .moves,
+            summary: "Abort a move; 409 once it has handed the subtree over", responses: [200: Shapes.move]),
+        Route(
+            "PUT", "/fleet/v1/hold", .admin, hold, id: "holdMoves", tag: .moves,
+            summary: "Keep moves from beginning for a time, as a backup does",
+            body: ["ttl_seconds": .count.range(1...MemoryOperations.holdSecondsMax), "name?": .text],
+            responses: [200: ["name": .text, "expires_at": .text, "running_move": .count.orNull]]),
+        Route(
+            "DELETE", "/fleet/v1/hold", .admin, release, id: "releaseHold", tag: .moves, summary: "End a hold on moves",
+            query: ["name?": .text], responses: [200: ["released": .flag]]),
     ]
     private static let defaultHold = "default"
 
@@ -101,4 +117,22 @@ enum MoveRoutes {
         object["ended_at"] = .nullable(move.endedNanoseconds.map { Timestamp.text(nanoseconds: $0) })
         return object
     }
+}
+
+private enum Shapes {
+    static let subtree = Shape.object([
+        "pattern": .text, "buckets": .text.orNull, "from": .text, "to": .text,
+        "problems": .texts.described("Why the move was aborted, or would be."), "warnings": .texts,
+    ])
+
+    static let move = subtree.adding([
+        "number": .count, "state": .text.described("`running`, `done` or `aborted`."),
+        "phase": .text.orNull.described("While it runs: `starting`, `copying`, `frozen`, `released` or `aborted`."),
+        "copied_items": .count.orNull, "started_at": .text, "ended_at": .text.orNull,
+    ]).named("Move")
+
+    static let unchanged = subtree.adding([
+        "dry_run?": .flag, "memories?": .count, "records?": .count, "items?": .count, "estimated_pause_ms?": .count,
+        "number?": .count.orNull, "state?": .text.described("`done` if the shard owned the subtree already."),
+    ])
 }

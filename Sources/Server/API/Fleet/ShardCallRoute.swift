@@ -5,7 +5,10 @@ import Operations
 /// The route on which the shards of a fleet call each other. It is not part of the public API.
 enum ShardCallRoute {
     /// A call runs with the permissions of the client that caused it, so only its operation checks them.
-    static let route = Route("POST", ShardCalls.pathPrefix + "{name}", .open, answer).acceptingLargeBodies()
+    static let route = Route(
+        "POST", ShardCalls.pathPrefix + "{name}", .open, answer, id: "callShard", tag: .cluster,
+        summary: "Answer a call from another shard", body: .anyObject, responses: [200: .anything]
+    ).acceptingLargeBodies()
 
     private static func answer(_ call: RouteCall) async throws -> APIResponse {
         guard !call.request.bodyExceedsLimit else { throw APIFailure.bodyTooLarge(bytesMax: call.request.bodyBytesMax) }

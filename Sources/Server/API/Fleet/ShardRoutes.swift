@@ -5,9 +5,23 @@ import Operations
 
 /// The routes that tell a client of a fleet where its namespaces are.
 enum ShardRoutes {
-    static let all = [
-        Route("GET", "/api/v2/shards", .open, shards, optionHeaders: .ignored),
-        Route("POST", "/api/v2/owners", .read, owners, optionHeaders: .ignored),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v2/shards", .open, shards, optionHeaders: .ignored, id: "listShards", tag: .node,
+            summary: "List the shards that own readable namespaces; none outside a fleet",
+            query: [
+                "namespace?": .text.described("Only this namespace and those below it."),
+                "all?": .flag.described("All shards, also those that own nothing. Any key may ask for these."),
+            ], responses: [200: ["shards": .list(Shapes.shard)]]),
+        Route(
+            "POST", "/api/v2/owners", .read, owners, optionHeaders: .ignored, id: "findOwners", tag: .node,
+            summary: "Find the shard that owns each namespace", body: ["namespaces": .texts],
+            responses: [
+                200: [
+                    "owners": Shape.list(.text.orNull).orNull.described(
+                        "Null outside a fleet. An element is null if the key may not read its namespace.")
+                ]
+            ]),
     ]
 
     private static func shards(_ call: RouteCall) async throws -> APIResponse {
@@ -25,4 +39,10 @@ enum ShardRoutes {
         let owners = try call.operations.owners(of: namespaces, call.caller)
         return APIResponse(200, ["owners": owners.map { .array($0.map(JSONValue.nullable)) } ?? .null])
     }
+}
+
+private enum Shapes {
+    static let shard: Shape = [
+        "name": .text, "epoch": .count.described("The number of the last move that the shard gave or took."),
+    ]
 }

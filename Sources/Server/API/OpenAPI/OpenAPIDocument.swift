@@ -4,32 +4,29 @@ import JSON
 import Operations
 import Version
 
-/// The OpenAPI 3.1 document of this build.
-///
-/// Methods, paths, permissions and option headers come from the route table, so they always match the router.
-/// Everything else comes from each route's `RouteDescription`.
+/// The OpenAPI 3.1 document of this build. It is generated from the route table, so it always matches the router.
 enum OpenAPIDocument {
-    static let routes = [Route("GET", "/api/v2/openapi.json", .open, { _ in .json(200, bytes) })]
+    static let routes: [Route] = [
+        Route(
+            "GET", "/api/v2/openapi.json", .open, { _ in .json(200, bytes) }, id: "getOpenAPI", tag: .node,
+            summary: "Read this document", responses: [200: .anyObject])
+    ]
 
     /// The encoded document, built on first use.
     static let bytes: [UInt8] = json(of: Route.all + [Route.mcp { _ in APIResponse(status: 501) }]).encoded()
 
     static func json(of routes: [Route]) -> JSONValue {
-        let described = RouteDescription.groups.flatMap { group in
-            group.value.map { (tag: group.key, route: $0.withPartial) }
-        }
         var paths = JSONObject()
         var shapes = [failure]
         for route in routes {
-            let found = described.first { $0.route.label == route.label }
-            let description = found?.route ?? RouteDescription(route.label, route.label, "Undescribed", responses: [:])
+            let description = route.describe()
             shapes += [description.query, description.body ?? .anything] + description.responses.values
             paths[route.pattern] = (paths[route.pattern] ?? [:]).adding(
-                route.method.lowercased(), operation(route, description).adding("tags", found.map { [.string($0.tag)] })
-            )
+                route.method.lowercased(), operation(route, description))
         }
         let schemas = shapes.reduce(into: [String: JSONValue]()) { $0.merge($1.definitions) { first, _ in first } }
         let shared = commonHeaders.members.map { ($0.name, parameter($0, in: "header")) }
+        let tags: [JSONValue] = RouteDescription.Tag.allCases.map { ["name": .string($0.rawValue)] }
         let components: JSONValue = [
             "parameters": .object(
                 JSONObject(shared + commonQuery.members.map { ($0.name, parameter($0, in: "query")) })),
@@ -40,19 +37,21 @@ enum OpenAPIDocument {
             "components": components,
             "info": ["description": .string(introduction), "title": "Mneme", "version": .string(productVersion)],
             "openapi": "3.1.0", "paths": .object(paths), "security": [["bearer": []], ["apiKey": []], [:]],
-            "servers": [["url": "/"]], "tags": .array(RouteDescription.groups.map { ["name": .string($0.key)] }),
+            "servers": [["url": "/"]], "tags": .array(tags),
         ]
     }
 
     private static func operation(_ route: Route, _ description: RouteDescription) -> JSONValue {
         var object = JSONObject()
-        object["operationId"] = .string(description.name)
+        object["operationId"] = .string(description.id)
+        object["tags"] = .strings([description.tag.rawValue])
         object["summary"] = .string(description.summary)
         object["x-mneme-roles"] = .strings(route.access.names)
         object["parameters"] = .array(parameters(route, description))
         if let body = description.body {
             object["requestBody"] = [
-                "content": content(body, as: description.mediaTypes.body), "required": .bool(description.needsBody),
+                "content": content(body, as: description.bodyType),
+                "required": .bool(!description.traits.contains(.optionalBody)),
             ]
         }
         var responses = JSONObject([("default", reference("responses/Failure"))])
@@ -61,9 +60,11 @@ enum OpenAPIDocument {
             if route.optionHeaders == .consistency {
                 headers = headers.adding("X-Mneme-Position", reference("headers/Position"))
             }
-            if description.isVersioned, status != 202 { headers = headers.adding("ETag", reference("headers/ETag")) }
+            if description.traits.contains(.versioned), status != 202 {
+                headers = headers.adding("ETag", reference("headers/ETag"))
+            }
             responses[String(status)] = [
-                "content": content(shape, as: status < 300 ? description.mediaTypes.response : "application/json"),
+                "content": content(shape, as: status < 300 ? description.responseType : "application/json"),
                 "description": .string(statusDescriptions[status] ?? "OK"), "headers": headers,
             ]
         }

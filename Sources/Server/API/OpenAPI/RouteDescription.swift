@@ -1,54 +1,51 @@
-import JSON
-
-/// The OpenAPI details of a route that are not in the route table: its operation id, parameters and schemas.
-///
-/// A route without a description still compiles and is listed with only its path, but `OpenAPITests` fails and names
-/// it.
+/// The parts of a route's declaration that only the OpenAPI document uses.
 struct RouteDescription: Sendable {
-    /// The method and path, which must equal `Route.label`.
-    var label: String
+    /// The groups of operations, in display order.
+    enum Tag: String, CaseIterable {
+        case memories, recall, lifecycle, history, graph, namespaces, approvals, messages, watch, leases, records
+        case transfer, keys, node, cluster, moves
+    }
+
+    /// A behaviour that several routes share. It changes only their description.
+    enum Trait {
+        case optionalBody
+        /// A successful response has an `ETag` header.
+        case versioned
+        /// A fleet gathers the answer from several shards, so the route takes `partial`.
+        case gathered
+        /// The route changes a fleet's settings, and answers 202 if some shards have not confirmed that.
+        case changesSettings
+    }
+
     /// The operation id. Generated clients use it as a function name, so it must never change.
-    var name: String
+    var id: String
+    var tag: Tag
     var summary: String
-    var query: Shape = [:]
-    var headers: Shape = [:]
+    var query: Shape
+    var headers: Shape
     var body: Shape?
-    var needsBody = true
+    /// The media type of the request body.
+    var bodyType: String
     /// The response schemas by status code. Errors in the standard envelope are omitted.
     var responses: [Int: Shape]
-    /// The media types of the request body and of responses with a status below 300.
-    var mediaTypes = (body: "application/json", response: "application/json")
-    /// Whether a successful response has an `ETag` header.
-    var isVersioned = false
+    /// The media type of responses with a status below 300.
+    var responseType: String
+    var traits: [Trait]
 
-    init(
-        _ label: String, _ name: String, _ summary: String, query: Shape = [:], body: Shape? = nil,
-        responses: [Int: Shape]
-    ) {
-        self.label = label
-        self.name = name
-        self.summary = summary
-        self.query = query
-        self.body = body
-        self.responses = responses
+    /// Returns the description with the parameters and responses that its traits imply.
+    func expandingTraits() -> RouteDescription {
+        var expanded = self
+        if traits.contains(.gathered) { expanded.query = query.adding(["partial?": Self.partial]) }
+        if traits.contains(.changesSettings) {
+            let success: Shape = responses[202] ?? responses[201] ?? responses[200] ?? [:]
+            let field = responses[202] == nil ? "pending_shards" : "pending_shards?"
+            expanded.responses[202] = success.adding([field: Self.pending])
+        }
+        return expanded
     }
 
-    func with<Value>(_ part: WritableKeyPath<RouteDescription, Value>, _ value: Value) -> RouteDescription {
-        var description = self
-        description[keyPath: part] = value
-        return description
-    }
-
-    /// All descriptions, grouped by OpenAPI tag in display order.
-    static let groups: KeyValuePairs<String, [RouteDescription]> = [
-        "memories": MemoryDescriptions.memories, "recall": MemoryDescriptions.search,
-        "lifecycle": MemoryDescriptions.lifecycle + ErasureDescriptions.all, "history": HistoryDescriptions.all,
-        "graph": GraphDescriptions.all,
-        "namespaces": AgentDescriptions.namespaces, "approvals": AgentDescriptions.approvals,
-        "messages": AgentDescriptions.messages, "watch": WatchDescriptions.all, "leases": LeaseDescriptions.all,
-        "records": RecordDescriptions.all, "transfer": TransferDescriptions.all + FeedDescriptions.all,
-        "keys": KeyDescriptions.all, "node": NodeDescriptions.all + ShardDescriptions.all,
-        "cluster": ClusterDescriptions.all + FleetDescriptions.all,
-        "moves": MoveDescriptions.all,
-    ]
+    private static let partial = Shape.flag.described(
+        "In a fleet, true leaves out the shards that do not answer, and names them in the member `missing_shards`. "
+            + "By default only a recall or session start in a namespace does so, for what that inherits.")
+    private static let pending = Shape.texts.described("The shards of a fleet that have not confirmed the change yet.")
 }

@@ -1,6 +1,6 @@
 import Operations
 
-/// The shapes that several groups of routes use.
+/// The shapes that several files of routes use. Each file keeps its other shapes in a private `Shapes`.
 extension Shape {
     static let tier = Shape.choice(["short", "mid", "long"]).named("Tier")
     static let relation = Shape.choice(Validation.relations).named("Relation")
@@ -63,6 +63,68 @@ extension Shape {
         "approvals": .list(["agent_id": .text, "approved_at": .time]), "replaces?": memory.orNull,
     ]).named("PendingAction")
     static let pendingStatus = Shape.choice(["pending", "approved", "rejected"]).named("PendingStatus")
+
+    static let policyLevel = Shape.choice(GovernancePolicy.Level.allCases.map(\.rawValue)).named("PolicyLevel")
+
+    static let policy = object([
+        "write": policyLevel, "promote?": policyLevel, "delete?": policyLevel,
+        "attested?": .flag.described("Accept only signed memories."),
+        "approver?": .either(.choice(["human"]), ["agent": .text], ["consensus": .count]),
+    ]).named("Policy")
+
+    static let memberPriority = Shape.integer.range(0...255)
+
+    static let member = object([
+        "id": .count, "address": .text, "role": .choice(MemberRole.allCases.map(\.rawValue)),
+        "priority": memberPriority,
+        "incarnation": .text.orNull, "replaces?": .count,
+        "match_index": .count.orNull.described("Reported only by the leader."),
+        "lag_entries": .count.orNull, "last_contact_ms": .count.orNull,
+        "alive?": .flag.orNull.described("Whether the member responds to the leader. Every node reports it."),
+        "region?": .text.orNull, "zone?": .text.orNull,
+        "url?": .text.orNull.described("The base URL at which other shards reach the member."),
+    ]).named("Member")
+
+    static let keyMode = Shape.choice(["open", "optional", "required"]).named("KeyMode")
+
+    static let queuedAction = object([
+        "status": .text, "pending_id": .text, "action": .text, "reason": .text, "memory_id?": .text,
+        "namespace?": .text,
+    ]).named("QueuedAction")
+
+    static let memoryFilter: Shape = [
+        "namespace?": .text, "tier?": .tier, "limit?": .count.described("The default is \(MemoryRoutes.pageDefault)."),
+        "min_priority?": .integer, "since?": .writtenTime, "until?": .writtenTime, "tags?": .text.described("One tag."),
+        "agent_id?": .text.described("The author."), "subtree?": subtreeFlag, "filter?": filterText,
+    ]
+
+    static let filterText = Shape.text.described(#"A condition on `metadata` as JSON, such as {"user":"ann"}."#)
+    static let filteredFlag = Shape.flag.described("Confirms `filter`, which an older node ignores.")
+    static let subtreeFlag = Shape.flag.described("Include the descendants of `namespace`.")
+    static let memoryPage: Shape = [
+        "memories": .list(.memory), "count": .count, "filtered?": filteredFlag,
+        "subtree?": .flag.described("Confirms the parameter, which an older node ignores."),
+        "hint?": .text.described("If nothing was found, how many memories are below `namespace`."),
+    ]
+
+    static let vectorStatus = object([
+        "count": .count, "memories": .count, "unlinked": .count, "memory_bytes": .count, "refused": .count,
+        "last_refusal": .text.orNull, "passages?": .count,
+    ]).named("VectorStatus")
+
+    static let modelStatus = object([
+        "current": .text.orNull, "next": .text.orNull, "answering": .text.orNull, "next_vectors": vectorStatus.orNull,
+        "nodes": .list(["id": .count, "files": .texts, "loaded": .texts]), "warnings": .texts, "hint?": .text.orNull,
+        "external?": .list(externalModel),
+    ]).named("ModelStatus")
+
+    static let externalModel = object([
+        "model": .text, "name": .text, "endpoint": .text, "dimensions": .count, "query_prefix": .text,
+        "document_prefix": .text, "max_input_bytes": .count, "problem": .text.orNull, "refused_count?": .count,
+        "refused?": .list(["id?": .text, "space?": .texts, "key?": .text]),
+    ]).named("ExternalModel")
+
+    static let anyObjects = Shape.list(.anyObject)
 
     /// Gives a dictionary literal the type `Shape`, so that methods can be chained on it.
     static func object(_ shape: Shape) -> Shape { shape }

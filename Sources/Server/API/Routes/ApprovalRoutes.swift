@@ -4,12 +4,26 @@ import Operations
 
 /// The routes for agent registration and for actions that await approval.
 enum ApprovalRoutes {
-    static let all = [
-        Route("GET", "/api/v1/agents", .read, agents),
-        Route("POST", "/api/v1/agents", .write, registerAgent),
-        Route("GET", "/api/v1/pending", .read, pending),
-        Route("POST", "/api/v1/pending/{id}/approve", .approve, approve),
-        Route("POST", "/api/v1/pending/{id}/reject", .approve, reject),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v1/agents", .read, agents, id: "listAgents", tag: .approvals,
+            summary: "List the registered agents", query: ["limit?": .count, "offset?": .count],
+            responses: [200: ["agents": .list(Shapes.known), "count": .count, "total?": .count, "truncated?": .flag]]),
+        Route(
+            "POST", "/api/v1/agents", .write, registerAgent, id: "registerAgent", tag: .approvals,
+            summary: "Register an agent", body: Shapes.agent,
+            responses: [201: Shapes.agent.adding(["id": .text, "registered": .flag])]),
+        Route(
+            "GET", "/api/v1/pending", .read, pending, id: "listPending", tag: .approvals,
+            summary: "List pending and decided approval requests",
+            query: ["status?": .pendingStatus, "limit?": .count, "cursor?": .cursor],
+            responses: [200: ["pending": .list(.pendingAction), "count": .count, "next?": .next]], traits: [.gathered]),
+        Route(
+            "POST", "/api/v1/pending/{id}/approve", .approve, approve, id: "approve", tag: .approvals,
+            summary: "Approve an action, or vote for it", responses: [200: Shapes.approved, 202: Shapes.voted]),
+        Route(
+            "POST", "/api/v1/pending/{id}/reject", .approve, reject, id: "reject", tag: .approvals,
+            summary: "Reject an action", responses: [200: ["id": .text, "rejected": .flag, "decided_by": .text]]),
     ]
 
     private static func agents(_ call: RouteCall) async throws -> APIResponse {
@@ -73,4 +87,17 @@ enum ApprovalRoutes {
         return result.response(
             200, ["decided_by": .string(result.value), "id": .string(call.parameter), "rejected": true])
     }
+}
+
+private enum Shapes {
+    static let agent: Shape = [
+        "agent_id": .text, "agent_type": .text.described("`human`, `system` or `ai:NAME`."), "capabilities?": .texts,
+    ]
+    static let known = agent.adding(["registered_at": .time, "last_seen_at": .time]).named("Agent")
+    static let approved: Shape = [
+        "id": .text, "approved": .flag, "executed": .flag, "decided_by": .text, "memory_id": .text.orNull,
+    ]
+    static let voted: Shape = [
+        "id": .text, "approved": .flag, "status": .pendingStatus, "votes": .count, "quorum": .count, "reason": .text,
+    ]
 }

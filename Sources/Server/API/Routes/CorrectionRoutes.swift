@@ -5,7 +5,12 @@ import Operations
 
 /// The route that stores a correction.
 enum CorrectionRoutes {
-    static let all = [Route("POST", "/api/v2/memories/{id}/correct", .write, correct)]
+    static let all: [Route] = [
+        Route(
+            "POST", "/api/v2/memories/{id}/correct", .write, correct, id: "correctMemory", tag: .memories,
+            summary: "Store a memory that supersedes this one", body: Shapes.correction, responses: [201: .memory],
+            traits: [.versioned])
+    ]
 
     private static func correct(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(
@@ -22,4 +27,12 @@ enum CorrectionRoutes {
         let result = try await call.operations.correct(id: call.parameter, input, call.claimant(fields))
         return result.response(201, .object(result.value.jsonObject)).tagged(version: result.value.version)
     }
+}
+
+private enum Shapes {
+    static let correction = Shape.object([
+        "content": .text, "title?": .text.described("The default is the beginning of the content."), "tier?": .tier,
+        "tags?": .texts, "priority?": .priority, "source?": .choice(Validation.sources), "metadata?": .anyObject,
+        "signature?": .signature, "agent_id?": .text,
+    ]).named("Correction")
 }

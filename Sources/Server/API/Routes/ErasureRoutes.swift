@@ -5,11 +5,26 @@ import Operations
 
 /// The routes that erase a memory or records, and report the progress of erasures.
 enum ErasureRoutes {
-    static let all = [
-        Route("POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency),
-        Route("POST", "/api/v2/erase", .admin, eraseRecords, optionHeaders: .idempotency),
-        Route("GET", "/api/v2/erasures", .admin, list),
-        Route("GET", "/api/v2/erasures/{erasure}", .admin, get),
+    static let all: [Route] = [
+        Route(
+            "POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency, id: "eraseMemory",
+            tag: .lifecycle, summary: "Remove a memory's text from the files of all nodes",
+            body: ["wait_ms?": Shapes.wait], responses: [200: Shapes.erasure, 202: Shapes.erasure],
+            traits: [.optionalBody]),
+        Route(
+            "POST", "/api/v2/erase", .admin, eraseRecords, optionHeaders: .idempotency, id: "eraseRecords",
+            tag: .lifecycle, summary: "Remove records from the files of all nodes",
+            body: [
+                "space?": .texts, "prefix?": .texts.described("Instead of space: this space and all below it."),
+                "key?": .text.described("Only the records with this key."), "wait_ms?": Shapes.wait,
+            ], responses: [200: Shapes.erasure, 202: Shapes.erasure]),
+        Route(
+            "GET", "/api/v2/erasures", .admin, list, id: "listErasures", tag: .lifecycle,
+            summary: "List the most recent erasures with their progress",
+            responses: [200: ["erasures": .list(Shapes.erasure)]]),
+        Route(
+            "GET", "/api/v2/erasures/{erasure}", .admin, get, id: "getErasure", tag: .lifecycle,
+            summary: "Get the progress of an erasure", responses: [200: Shapes.erasure]),
     ]
 
     static let waitMillisecondsDefault = 2_000
@@ -80,4 +95,23 @@ enum ErasureRoutes {
         ]
         return document.adding("pending_shards", progress.pendingShard.map { .strings([$0]) })
     }
+}
+
+private enum Shapes {
+    static let node = Shape.object([
+        "id": .count, "state": .choice(["not started", "under way", "done"]),
+        "detail": .text.described("What the node is doing or waiting for."),
+        "set_aside": Shape.list(.text).described(
+            "Directories that mneme recover has set aside on the node. They may still contain the text."),
+    ]).named("ErasureNode")
+
+    static let erasure = Shape.object([
+        "id": .text, "erasure": .count, "at": .text,
+        "complete": .flag.described("Whether every current member has removed the text from its files."),
+        "waiting_for": .list(.count), "nodes": .list(node),
+        "pending_shards?": .texts.described("Other shards that still have to remove the copies of a move."),
+    ]).named("Erasure")
+
+    static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(
+        "How long to wait for all members to finish; \(ErasureRoutes.waitMillisecondsDefault) by default.")
 }

@@ -5,16 +5,50 @@ import Operations
 
 /// The routes for links, the knowledge graph, entities and contradictions.
 enum GraphRoutes {
-    static let all = [
-        Route("POST", "/api/v1/links", .write, link),
-        Route("DELETE", "/api/v1/links", .write, unlink),
-        Route("GET", "/api/v1/links/{id}", .read, links),
-        Route("GET", "/api/v1/kg/timeline", .read, timeline),
-        Route("POST", "/api/v1/kg/invalidate", .write, invalidate),
-        Route("POST", "/api/v1/kg/query", .read, walk),
-        Route("POST", "/api/v1/entities", .write, registerEntity),
-        Route("GET", "/api/v1/entities/by_alias", .read, entity),
-        Route("GET", "/api/v1/contradictions", .read, contradictions),
+    static let all: [Route] = [
+        Route(
+            "POST", "/api/v1/links", .write, link, id: "linkMemories", tag: .graph,
+            summary: "Link two memories; the default relation is `related_to`",
+            body: Shape.linkKey.adding(["relation?": .relation, "signature?": .signature]),
+            responses: [201: ["linked": .flag, "attested?": .text]]),
+        Route(
+            "DELETE", "/api/v1/links", .write, unlink, id: "unlinkMemories", tag: .graph,
+            summary: "Remove a link, or all links from source to target if no relation is given",
+            body: Shape.linkKey.adding(["relation?": .relation]), responses: [200: ["deleted": .flag]]),
+        Route(
+            "GET", "/api/v1/links/{id}", .read, links, id: "listLinks", tag: .graph,
+            summary: "List the links from and to a memory", responses: [200: ["links": .list(.link)]]),
+        Route(
+            "GET", "/api/v1/kg/timeline", .read, timeline, id: "getTimeline", tag: .graph,
+            summary: "List a memory's outgoing links in chronological order",
+            query: ["source_id": .text, "since?": .writtenTime, "until?": .writtenTime, "limit?": .count],
+            responses: [200: ["source_id": .text, "count": .count, "events": .list(Shapes.event)]]),
+        Route(
+            "POST", "/api/v1/kg/invalidate", .write, invalidate, id: "invalidateLink", tag: .graph,
+            summary: "End a link's validity, by default at the current time",
+            body: Shape.linkKey.adding(["valid_until?": .writtenTime]),
+            responses: [200: Shapes.ended, 404: Shape.linkKey.adding(["found": .flag])]),
+        Route(
+            "POST", "/api/v1/kg/query", .read, walk, id: "walkGraph", tag: .graph,
+            summary: "Follow the links from a memory", body: Shapes.walk, responses: [200: Shapes.walked]),
+        Route(
+            "POST", "/api/v1/entities", .write, registerEntity, id: "registerEntity", tag: .graph,
+            summary: "Register an entity, or add aliases to it", body: Shapes.newEntity,
+            responses: [200: Shapes.registered, 201: Shapes.registered]),
+        Route(
+            "GET", "/api/v1/entities/by_alias", .read, entity, id: "findEntity", tag: .graph,
+            summary: "Find an entity by an alias", query: ["alias": .text, "namespace?": .text],
+            responses: [
+                200: Shapes.entity.adding([
+                    "found": .flag,
+                    "entities?": Shape.list(Shapes.entity).described(
+                        "All matches, if several entities have the alias."),
+                ])
+            ]),
+        Route(
+            "GET", "/api/v1/contradictions", .read, contradictions, id: "listContradictions", tag: .graph,
+            summary: "List memories that may contradict each other",
+            query: ["topic?": .text, "namespace?": .text, "limit?": .count], responses: [200: Shapes.contradictions]),
     ]
     private static let relationDefault = "related_to"
 
@@ -166,4 +200,40 @@ extension JSONWriter {
         }
         endObject()
     }
+}
+
+private enum Shapes {
+    static let event = Shape.object([
+        "target_id": .text, "target_namespace": .text, "title": .text, "relation": .relation,
+        "valid_from": .time.orNull, "valid_until": .time.orNull, "observed_by": .text.orNull,
+    ]).named("LinkEvent")
+
+    static let step = event.adding(["depth": .count, "path": .text]).named("GraphStep")
+
+    static let walk: Shape = [
+        "source_id": .text, "max_depth?": .count.described("The default is 1."), "limit?": .count,
+        "allowed_agents?": .texts, "valid_at?": .writtenTime,
+    ]
+
+    static let walked: Shape = [
+        "source_id": .text, "max_depth": .count, "count": .count, "memories": .list(step), "paths": .texts,
+    ]
+
+    static let entity = Shape.object([
+        "entity_id": .text.orNull, "canonical_name": .text.orNull, "namespace": .text.orNull, "aliases": .texts,
+    ]).named("Entity")
+
+    static let newEntity: Shape = [
+        "canonical_name": .text, "namespace": .text, "aliases?": .texts, "metadata?": .anyObject, "agent_id?": .text,
+    ]
+
+    static let registered = entity.adding(["created": .flag]).named("RegisteredEntity")
+
+    static let contradictions: Shape = [
+        "memories": .list(.memory), "links": .list(Shape.linkKey.adding(["synthesized": .flag])), "truncated?": .flag,
+    ]
+
+    static let ended = Shape.linkKey.adding([
+        "found": .flag, "valid_until": .time, "previous_valid_until": .time.orNull,
+    ])
 }

@@ -5,13 +5,33 @@ import Operations
 
 /// The routes for the versions of a memory, for undoing changes, and for their retention.
 enum HistoryRoutes {
-    static let all = [
-        Route("GET", "/api/v2/memories/{id}/history", .read, history),
-        Route("POST", "/api/v2/memories/{id}/revert", .write, revert),
-        Route("GET", "/api/v2/undo", .read, undoPlan),
-        Route("GET", "/api/v2/retention", .read, retention),
-        Route("PUT", "/api/v2/retention", .admin, setRetention, optionHeaders: .idempotency),
-        Route("DELETE", "/api/v2/pending/{id}", .approve, removeRequest),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v2/memories/{id}/history", .read, history, id: "getHistory", tag: .history,
+            summary: "List the versions of a live, archived or deleted memory, newest first",
+            query: ["before?": .count.described("Only versions below this one."), "limit?": .count.range(1...1_000)],
+            responses: [200: Shapes.history]),
+        Route(
+            "POST", "/api/v2/memories/{id}/revert", .write, revert, id: "revertMemory", tag: .history,
+            summary: "Give a memory the state of an earlier version", query: ["agent_id?": .text], headers: .ifMatch,
+            body: ["version": .count, "agent_id?": .text],
+            responses: [200: .memory.adding(["version": .count]), 202: Shape.queuedAction], traits: [.versioned]),
+        Route(
+            "GET", "/api/v2/undo", .read, undoPlan, id: "planUndo", tag: .history,
+            summary: "List the writes that would undo an agent's changes, without making them",
+            query: ["agent_id": .text, "since": .writtenTime, "namespace?": .text, "after?": .text],
+            responses: [200: Shapes.undoPlan]),
+        Route(
+            "GET", "/api/v2/retention", .read, retention, id: "getRetention", tag: .history,
+            summary: "Read the limits on history and the audit log", responses: [200: Shapes.retention()]),
+        Route(
+            "PUT", "/api/v2/retention", .admin, setRetention, optionHeaders: .idempotency, id: "setRetention",
+            tag: .history, summary: "Change the limits on history and the audit log",
+            body: Shapes.retention(suffix: "?"), responses: [200: Shapes.retention()]),
+        Route(
+            "DELETE", "/api/v2/pending/{id}", .approve, removeRequest, id: "removePending", tag: .history,
+            summary: "Remove an approval request that has been decided",
+            responses: [200: ["id": .text, "removed": .flag]]),
     ]
 
     private static func history(_ call: RouteCall) async throws -> APIResponse {
@@ -139,5 +159,42 @@ enum HistoryRoutes {
         case .delete: return common.adding("action", "delete")
         case .skip(let reason): return common.adding("action", "skip").adding("reason", .string(reason))
         }
+    }
+}
+
+private enum Shapes {
+    static let version = Shape.memory.adding([
+        "version": .count, "at": .time, "agent_id": .text.orNull,
+        "kind": .text.orNull.described("`stored` or `restored`; null if the change itself is no longer kept."),
+    ]).named("MemoryVersion")
+
+    static let history: Shape = [
+        "id": .text, "versions": .list(version), "state": .choice(["live", "archived", "deleted", "moved"]),
+        "removed": Shape.object(["kind": .text, "at": .time, "agent_id": .text.orNull, "version": .count]).orNull,
+        "next": .count.orNull.described("The `before` of the next page; null on the last page."),
+    ]
+
+    static let undoPlan: Shape = [
+        "steps": .list([
+            "id": .text, "namespace": .text.orNull, "title": .text.orNull,
+            "action": .choice(["revert", "delete", "skip"]), "version?": .count, "reason?": .text,
+            "current_version": .count.described("Send it in `If-Match` with the revert or the deletion."),
+        ]),
+        "next": .text.orNull.described("The `after` of the next page; null on the last page."),
+        "other_changes": .count.described("The agent's changes of links, standards and the like, which have no step."),
+        "complete_since": .time.orNull.described("Set if changes before this time may no longer be kept."),
+    ]
+
+    static let limits: KeyValuePairs<String, Shape> = [
+        "history_secs": .count.described("How long a replaced or deleted text is kept."),
+        "audit_secs": .count.described("How long changes and decided approval requests are kept."),
+        "namespace_bytes": .count.described("The total size of the earlier texts of one namespace."),
+        "namespace_changes": .count.described("Audit log entries that each namespace keeps beyond the change stream."),
+        "outcomes": .count.described("How many outcomes of writes with an idempotency key are kept."),
+        "outcome_bytes": .count.described("The total size of those outcomes."),
+        "stream_changes": .count.described("How many changes are kept for watchers, webhooks and federation."),
+    ]
+    static func retention(suffix: String = "") -> Shape {
+        limits.reduce([:]) { $0.adding([$1.key + suffix: $1.value]) }
     }
 }

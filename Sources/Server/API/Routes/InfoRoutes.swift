@@ -5,12 +5,23 @@ import Operations
 
 /// The v0.6.3 routes for health, capabilities, statistics and metrics.
 enum InfoRoutes {
-    static let all = [
-        Route("GET", "/api/v1/health", .open, health),
-        Route("GET", "/metrics", .monitor, metrics),
-        Route("GET", "/api/v1/metrics", .monitor, metrics),
-        Route("GET", "/api/v1/capabilities", .open, capabilities),
-        Route("GET", "/api/v1/stats", .read, stats),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v1/health", .open, health, id: "getHealth", tag: .node,
+            summary: "Check this node's health; needs no key and no leader",
+            responses: [200: Shapes.health, 503: Shapes.health]),
+        Route(
+            "GET", "/metrics", .monitor, metrics, id: "getMetrics", tag: .node,
+            summary: "Read all metrics, as Prometheus text", responses: [200: .text], responseType: "text/plain"),
+        Route(
+            "GET", "/api/v1/metrics", .monitor, metrics, id: "getMetricsV1", tag: .node,
+            summary: "The same as /metrics", responses: [200: .text], responseType: "text/plain"),
+        Route(
+            "GET", "/api/v1/capabilities", .open, capabilities, id: "getCapabilities", tag: .node,
+            summary: "Read this node's features and models", responses: [200: Shapes.capabilities]),
+        Route(
+            "GET", "/api/v1/stats", .read, stats, id: "getStats", tag: .node, summary: "Count memories and links",
+            responses: [200: Shapes.stats], traits: [.gathered]),
     ]
 
     private static func health(_ call: RouteCall) async throws -> APIResponse {
@@ -55,4 +66,22 @@ enum InfoRoutes {
         return try await call.response(
             fields, lists: ["by_namespace": ListMember(stats.byNamespace) { $0.json }], at: found.stamp)
     }
+}
+
+private enum Shapes {
+    static let health = Shape.object([
+        "status": .choice(["ok", "error"]), "service": .text, "version": .text, "embedder_ready": .flag,
+        "federation_enabled": .flag,
+    ]).named("Health")
+
+    static let capabilities: Shape = [
+        "schema_version": .text, "tier": .text, "version": .text, "features": .map(.flag), "models": .anyObject,
+        "permissions": .anyObject, "hooks": .anyObject, "compaction": .anyObject, "approval": .anyObject,
+        "transcripts": .anyObject,
+    ]
+
+    static let stats: Shape = [
+        "total": .count, "by_tier": .list(["tier": .tier, "count": .count]), "by_namespace": .list(.namespaceCount),
+        "expiring_soon": .count, "links_count": .count, "db_size_bytes": .count,
+    ]
 }

@@ -5,12 +5,27 @@ import Operations
 
 /// The routes for leases. A slash in a lease's name is percent-encoded in the path.
 enum LeaseRoutes {
-    static let all = [
-        Route("GET", "/api/v2/leases", .read, list),
-        Route("GET", "/api/v2/leases/{name}", .read, show),
-        Route("POST", "/api/v2/leases/{name}", .write, acquire),
-        Route("POST", "/api/v2/leases/{name}/renew", .write, renew),
-        Route("POST", "/api/v2/leases/{name}/release", .write, release),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v2/leases", .read, list, id: "listLeases", tag: .leases,
+            summary: "List the leases that are held or awaited",
+            responses: [200: ["leases": .list(Shapes.status), "count": .count]], traits: [.gathered]),
+        Route(
+            "GET", "/api/v2/leases/{name}", .read, show, id: "getLease", tag: .leases,
+            summary: "Read a lease's holder and line; 404 if it is free", responses: [200: Shapes.status]),
+        Route(
+            "POST", "/api/v2/leases/{name}", .write, acquire, id: "acquireLease", tag: .leases,
+            summary: "Acquire a lease, optionally waiting in line for it",
+            body: ["ttl_secs": Shapes.ttl, "wait_secs?": .count.range(0...MemoryOperations.leaseSecondsMax)],
+            responses: [200: Shapes.lease, 409: ["error": .text, "holder?": .text, "lease?": .text]]),
+        Route(
+            "POST", "/api/v2/leases/{name}/renew", .write, renew, id: "renewLease", tag: .leases,
+            summary: "Restart a lease's time to live; 409 if it has ended",
+            body: ["token": Shapes.token, "ttl_secs?": Shapes.ttl], responses: [200: Shapes.lease]),
+        Route(
+            "POST", "/api/v2/leases/{name}/release", .write, release, id: "releaseLease", tag: .leases,
+            summary: "Release a lease; 409 if it has ended", body: ["token": Shapes.token],
+            responses: [200: ["name": .text, "token": Shapes.token, "released": .flag]]),
     ]
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
@@ -50,4 +65,17 @@ enum LeaseRoutes {
         guard let token = try fields.optionalUnsigned("token") else { throw fields.missing("token") }
         return UInt64(token)
     }
+}
+
+private enum Shapes {
+    static let token = Shape.count.described("Greater than every earlier token, and below 2^53.")
+    static let ttl = Shape.count.range(1...MemoryOperations.leaseSecondsMax)
+
+    static let lease = Shape.object(["name": .text, "token": token, "holder": .text, "ttl_secs": .count])
+        .named("Lease")
+
+    static let status = Shape.object([
+        "name": .text, "token": .count.orNull, "holder": .text.orNull, "ttl_secs": .count.orNull,
+        "waiting": .texts.described("The agents in line. While the first takes over, the holder is null."),
+    ]).named("LeaseStatus")
 }

@@ -5,15 +5,49 @@ import Operations
 
 /// The routes for forget, consolidate, expiry collection and the archive.
 enum LifecycleRoutes {
-    static let all = [
-        Route("POST", "/api/v1/forget", .write, forget),
-        Route("POST", "/api/v1/consolidate", .write, consolidate),
-        Route("POST", "/api/v1/gc", .write, collect, optionHeaders: .ignored),
-        Route("GET", "/api/v1/archive", .read, listArchive),
-        Route("POST", "/api/v1/archive", .write, archive),
-        Route("DELETE", "/api/v1/archive", .write, purge),
-        Route("POST", "/api/v1/archive/{id}/restore", .write, restore),
-        Route("GET", "/api/v1/archive/stats", .read, archiveStats),
+    static let all: [Route] = [
+        Route(
+            "POST", "/api/v1/forget", .write, forget, id: "forgetMemories", tag: .lifecycle,
+            summary: "Remove all memories that meet every given condition",
+            body: ["namespace?": .text, "pattern?": .text, "tier?": .tier, "tags?": .texts, "dry_run?": .dryRun],
+            responses: [200: Shapes.removal(counting: "deleted")]),
+        Route(
+            "POST", "/api/v1/consolidate", .write, consolidate, id: "consolidateMemories", tag: .lifecycle,
+            summary: "Replace several memories with a summary",
+            body: [
+                "ids": .texts, "title": .text, "summary": .text, "namespace?": .text, "tier?": .tier,
+                "agent_id?": .text,
+            ], responses: [201: ["id": .text, "consolidated": .count]]),
+        Route(
+            "POST", "/api/v1/gc", .write, collect, optionHeaders: .ignored, id: "collectExpired", tag: .lifecycle,
+            summary: "Remove expired memories", query: ["dry_run?": .dryRun],
+            responses: [
+                200: ["expired_deleted": .count, "dry_run?": .flag, "would_delete?": .count, "deferred?": .text]
+            ]),
+        Route(
+            "GET", "/api/v1/archive", .read, listArchive, id: "listArchive", tag: .lifecycle,
+            summary: "List or search archived memories",
+            query: [
+                "namespace?": .text, "subtree?": Shape.subtreeFlag, "limit?": .count, "offset?": .count,
+                "cursor?": .cursor,
+                "q?": .text.described("Words that must all occur in the title, content or tags, in any case."),
+            ], responses: [200: ["archived": .list(Shapes.archived), "count": .count, "next?": .next]]),
+        Route(
+            "POST", "/api/v1/archive", .write, archive, id: "archiveMemories", tag: .lifecycle,
+            summary: "Move memories to the archive", body: ["ids": .texts, "reason?": .text, "dry_run?": .dryRun],
+            responses: [200: Shapes.archiving]),
+        Route(
+            "DELETE", "/api/v1/archive", .write, purge, id: "purgeArchive", tag: .lifecycle,
+            summary: "Permanently delete archived memories; all of them if no filter is given",
+            query: ["older_than_days?": .count, "namespace?": .text, "dry_run?": .dryRun],
+            responses: [200: Shapes.removal(counting: "purged")]),
+        Route(
+            "POST", "/api/v1/archive/{id}/restore", .write, restore, id: "restoreMemory", tag: .lifecycle,
+            summary: "Restore a memory from the archive", responses: [200: ["id": .text, "restored": .flag]]),
+        Route(
+            "GET", "/api/v1/archive/stats", .read, archiveStats, id: "getArchiveStats", tag: .lifecycle,
+            summary: "Count archived memories",
+            responses: [200: ["archived_total": .count, "by_namespace": .list(.namespaceCount)]]),
     ]
 
     private static func forget(_ call: RouteCall) async throws -> APIResponse {
@@ -110,5 +144,21 @@ enum LifecycleRoutes {
         return try await call.response(
             ["archived_total": .count(counts.value.reduce(0) { $0 + $1.count })],
             lists: ["by_namespace": ListMember(counts.value) { $0.json }], at: counts.stamp)
+    }
+}
+
+private enum Shapes {
+    static let archived = Shape.memory.adding([
+        "tags": .text.described("A JSON array, as text."), "archived_at": .time, "archive_reason": .text,
+        "last_accessed_at": .time.orNull, "expires_at": .time.orNull,
+    ]).named("ArchivedMemory")
+
+    static let archiving: Shape = [
+        "archived": .texts, "count": .count, "missing": .texts, "reason": .text, "dry_run?": .flag,
+        "would_archive?": .texts,
+    ]
+
+    static func removal(counting name: String) -> Shape {
+        [name: .count, "dry_run?": .flag, "would_delete?": .count]
     }
 }

@@ -5,14 +5,39 @@ import Operations
 
 /// The routes under `/api/v1/memories`.
 enum MemoryRoutes {
-    static let all = [
-        Route("GET", "/api/v1/memories", .read, list),
-        Route("POST", "/api/v1/memories", .write, create),
-        Route("POST", "/api/v1/memories/bulk", .write, createMany),
-        Route("GET", "/api/v1/memories/{id}", .read, show),
-        Route("PUT", "/api/v1/memories/{id}", .write, update),
-        Route("DELETE", "/api/v1/memories/{id}", .write, delete),
-        Route("POST", "/api/v1/memories/{id}/promote", .write, promote),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v1/memories", .read, list, id: "listMemories", tag: .memories,
+            summary: "List memories by priority, last change or expiry",
+            query: Shape.memoryFilter.adding(Shapes.listing), responses: [200: Shape.memoryPage.adding(Shapes.listed)],
+            traits: [.gathered]),
+        Route(
+            "POST", "/api/v1/memories", .write, create, id: "storeMemory", tag: .memories,
+            summary: "Store a memory, or merge it into the memory with the same title",
+            headers: Shape.ifMatch.adding(["If-None-Match?": .text.described("`*`: only if the title is free.")]),
+            body: Shapes.creation, responses: [201: Shapes.receipt, 202: Shape.queuedAction, 409: Shapes.conflict],
+            traits: [.versioned]),
+        Route(
+            "POST", "/api/v1/memories/bulk", .write, createMany, id: "storeMemories", tag: .memories,
+            summary: "Store up to 1000 memories", body: .list(Shapes.creation),
+            responses: [200: ["created": .count, "errors": .texts]]),
+        Route(
+            "GET", "/api/v1/memories/{id}", .read, show, id: "getMemory", tag: .memories,
+            summary: "Read a memory and its links, by its id or a unique prefix",
+            responses: [200: Shape.memory.adding(["memory": .memory, "links": .list(.link)]).named("MemoryWithLinks")],
+            traits: [.versioned]),
+        Route(
+            "PUT", "/api/v1/memories/{id}", .write, update, id: "updateMemory", tag: .memories,
+            summary: "Change the given fields of a memory", headers: .ifMatch, body: Shapes.change,
+            responses: [200: .memory, 202: Shape.queuedAction, 409: Shapes.conflict], traits: [.versioned]),
+        Route(
+            "DELETE", "/api/v1/memories/{id}", .write, delete, id: "deleteMemory", tag: .memories,
+            summary: "Delete a memory", headers: .ifMatch,
+            responses: [200: ["deleted": .flag], 202: Shape.queuedAction, 409: Shapes.conflict]),
+        Route(
+            "POST", "/api/v1/memories/{id}/promote", .write, promote, id: "promoteMemory", tag: .memories,
+            summary: "Move a memory to the long tier",
+            responses: [200: ["id": .text, "promoted": .flag, "tier": .tier], 202: Shape.queuedAction]),
     ]
     static let pageDefault = 20
 
@@ -194,4 +219,40 @@ enum MemoryRoutes {
         ]
         return body.adding("memory_id", memoryID.map { .string($0) })
     }
+}
+
+private enum Shapes {
+    static let conflict: Shape = ["error": .text, "current?": .memory, "lease?": .text]
+
+    static let change = Shape.object([
+        "title?": .text, "content?": .text, "tier?": .tier, "namespace?": .text, "tags?": .texts,
+        "priority?": .priority, "confidence?": .confidence, "expires_at?": .writtenTime, "metadata?": .anyObject,
+        "signature?": .signature,
+    ]).named("MemoryChange")
+
+    static let creation = change.adding([
+        "title": .text.described("Unique in its namespace, at most \(Validation.titleCharactersMax) characters."),
+        "content": .text.described("At most \(Validation.contentBytesMax) bytes."),
+        "namespace?": .text.described("The default is `global`."), "source?": .choice(Validation.sources),
+        "ttl_secs?": .integer.range(1...Int(Validation.ttlSecondsMax)), "agent_id?": .text,
+        "scope?": .choice(Validation.scopes),
+    ]).named("NewMemory")
+
+    static let receipt = Shape.object([
+        "id": .text, "tier": .tier, "namespace": .text, "title": .text, "agent_id": .text, "attested?": .text,
+        "potential_contradictions?": .texts.described("The ids of memories with similar titles."),
+        "quorum_acks?": .count,
+    ]).named("StoreReceipt")
+
+    static let listing: Shape = [
+        "offset?": .count, "cursor?": .cursor,
+        "order?": .choice(ListOrder.allCases.map(\.rawValue))
+            .described("The default is `priority`. `expiry` leaves out memories that never expire."),
+        "author?": .text.described("Like `agent_id`, but also matches the name with any `:pid-` suffix."),
+        "total?": .flag.described("Count the memories of all pages."),
+    ]
+    static let listed: Shape = [
+        "next?": .next, "total?": .count.described("At most \(PageLimits.totalMax)."),
+        "total_is_exact?": .flag.described("False if there are more than `total`."),
+    ]
 }

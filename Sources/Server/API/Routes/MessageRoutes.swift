@@ -6,16 +6,36 @@ import Operations
 /// The routes for messages, subscriptions and session start. They accept the field names of both the v0.6.3 server and
 /// its SDKs.
 enum MessageRoutes {
-    static let all = [
-        Route("POST", "/api/v1/notify", .notify, notify, optionHeaders: .idempotency),
-        Route("GET", "/api/v1/inbox", .read, inbox),
-        Route("POST", "/api/v1/subscriptions", .write, subscribe),
-        Route("DELETE", "/api/v1/subscriptions", .write, unsubscribe),
-        Route("GET", "/api/v1/subscriptions", .read, subscriptions),
-        Route("POST", "/api/v1/session/start", .read, startSession),
+    static let all: [Route] = [
+        Route(
+            "POST", "/api/v1/notify", .notify, notify, optionHeaders: .idempotency, id: "notify", tag: .messages,
+            summary: "Send a message to an agent", body: Shapes.newMessage, responses: [201: Shapes.sent]),
+        Route(
+            "GET", "/api/v1/inbox", .read, inbox, id: "getInbox", tag: .messages, summary: "List an agent's messages",
+            query: ["agent_id?": .text, "unread_only?": .flag, "limit?": .count], responses: [200: Shapes.inbox]),
+        Route(
+            "POST", "/api/v1/subscriptions", .write, subscribe, id: "subscribe", tag: .messages,
+            summary: "Subscribe a webhook", body: Shapes.newSubscription, responses: [201: Shapes.subscribed]),
+        Route(
+            "DELETE", "/api/v1/subscriptions", .write, unsubscribe, id: "unsubscribeByQuery", tag: .messages,
+            summary: "Delete a subscription by id or namespace",
+            query: ["id?": .text, "namespace?": .text, "agent_id?": .text], responses: [200: Shapes.removed]),
+        Route(
+            "GET", "/api/v1/subscriptions", .read, subscriptions, id: "listSubscriptions", tag: .messages,
+            summary: "List subscriptions", query: ["agent_id?": .text],
+            responses: [200: ["subscriptions": .list(Shapes.subscription), "count": .count]], traits: [.gathered]),
+        Route(
+            "POST", "/api/v1/session/start", .read, startSession, id: "startSession", tag: .messages,
+            summary: "Get the memories and standards for a new session",
+            body: ["namespace?": .text, "limit?": .count, "agent_id?": .text], responses: [200: Shapes.session],
+            traits: [.gathered]),
     ]
     /// A route that the v0.6.3 SDKs call, although the v0.6.3 server does not have it.
-    static let sdkOnly = [Route("DELETE", "/api/v1/subscriptions/{id}", .write, unsubscribe)]
+    static let sdkOnly: [Route] = [
+        Route(
+            "DELETE", "/api/v1/subscriptions/{id}", .write, unsubscribe, id: "unsubscribe", tag: .messages,
+            summary: "Delete a subscription", responses: [200: Shapes.removed])
+    ]
 
     private static func notify(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
@@ -118,4 +138,40 @@ enum MessageRoutes {
         let claimed = try fields.text("agent_id", default: "")
         return call.caller.claiming(claimed.isEmpty ? try call.query.text("agent_id") : claimed)
     }
+}
+
+private enum Shapes {
+    static let newMessage: Shape = [
+        "target_agent_id": .text, "title": .text, "payload": .text, "priority?": .priority, "tier?": .tier,
+    ]
+    static let sent: Shape = [
+        "id": .text, "from": .text, "to": .text, "namespace": .text, "tier": .tier, "delivered_at": .time,
+    ]
+    static let message = Shape.object([
+        "id": .text, "from": .text.orNull, "title": .text, "payload": .text, "priority": .integer, "tier": .tier,
+        "read": .flag, "access_count": .integer, "created_at": .time,
+    ]).named("Message")
+    static let inbox: Shape = [
+        "agent_id": .text, "namespace": .text, "unread_only": .flag, "count": .count, "messages": .list(message),
+    ]
+
+    static let newSubscription: Shape = [
+        "url?": .text.described("Required unless `namespace` is given."), "namespace?": .text,
+        "events?": .text.described("Comma-separated event names. The default is `*`."),
+        "secret?": .text.described("Used to sign each delivery."),
+        "namespace_filter?": .text, "agent_filter?": .text,
+    ]
+    static let subscribed: Shape = [
+        "id": .text, "url": .text, "events": .text, "agent_id": .text, "created_by": .text, "namespace?": .text.orNull,
+        "namespace_filter": .text.orNull, "agent_filter": .text.orNull,
+    ]
+    static let subscription = subscribed.adding([
+        "created_at": .time, "dispatch_count": .count, "failure_count": .count,
+    ]).named("Subscription")
+    static let removed: Shape = ["id": .text, "removed": .flag]
+
+    static let session: Shape = [
+        "session_id": .text, "mode": .text, "count": .count, "memories": .list(.scoredMemory), "agent_id?": .text,
+        "standard?": .memory, "standards?": .list(.memory),
+    ]
 }

@@ -6,14 +6,37 @@ import Operations
 /// The routes for namespaces and their standards, the memories that hold their rules and policies. The namespace comes
 /// from the path, or else from the query or body.
 enum NamespaceRoutes {
-    static let all = [
-        Route("GET", "/api/v1/namespaces", .read, list),
-        Route("POST", "/api/v1/namespaces", .write, setStandard),
-        Route("DELETE", "/api/v1/namespaces", .write, clearStandard),
-        Route("POST", "/api/v1/namespaces/{ns}/standard", .write, setStandard),
-        Route("GET", "/api/v1/namespaces/{ns}/standard", .read, showStandard),
-        Route("DELETE", "/api/v1/namespaces/{ns}/standard", .write, clearStandard),
-        Route("GET", "/api/v1/taxonomy", .read, taxonomy),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v1/namespaces", .read, list, id: "listNamespaces", tag: .namespaces,
+            summary: "List namespaces; with `namespace`, read its standard",
+            query: ["namespace?": .text, "inherit?": .flag],
+            responses: [200: .either(["namespaces": .list(.namespaceCount)], Shapes.standard, Shapes.inherited)],
+            traits: [.gathered]),
+        Route(
+            "POST", "/api/v1/namespaces", .write, setStandard, id: "setStandardByBody", tag: .namespaces,
+            summary: "Set the standard of the namespace in the body",
+            body: Shapes.newStandard.adding(["namespace": .text]), responses: [201: Shapes.standardSet]),
+        Route(
+            "DELETE", "/api/v1/namespaces", .write, clearStandard, id: "clearStandardByQuery", tag: .namespaces,
+            summary: "Clear the standard of the namespace in the query", query: ["namespace": .text],
+            responses: [200: Shapes.cleared]),
+        Route(
+            "POST", "/api/v1/namespaces/{ns}/standard", .write, setStandard, id: "setStandard", tag: .namespaces,
+            summary: "Set the standard and the policy of a namespace", body: Shapes.newStandard,
+            responses: [201: Shapes.standardSet]),
+        Route(
+            "GET", "/api/v1/namespaces/{ns}/standard", .read, showStandard, id: "getStandard", tag: .namespaces,
+            summary: "Read the standard of a namespace",
+            query: ["inherit?": .flag.described("Include the standards of its ancestors.")],
+            responses: [200: .either(Shapes.standard, Shapes.inherited)], traits: [.gathered]),
+        Route(
+            "DELETE", "/api/v1/namespaces/{ns}/standard", .write, clearStandard, id: "clearStandard", tag: .namespaces,
+            summary: "Clear the standard of a namespace", responses: [200: Shapes.cleared]),
+        Route(
+            "GET", "/api/v1/taxonomy", .read, taxonomy, id: "getTaxonomy", tag: .namespaces,
+            summary: "Read the namespaces as a tree", query: ["prefix?": .text, "depth?": .count, "limit?": .count],
+            responses: [200: ["tree": Shapes.tree, "total_count": .count, "truncated": .flag]], traits: [.gathered]),
     ]
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
@@ -101,4 +124,36 @@ private struct StandardInput {
         let value = inner?.value("governance") ?? outer.value("governance")
         governance = value == .some(.null) ? nil : value
     }
+}
+
+private enum Shapes {
+    static let subtreePolicies = Shape.list(["namespace": .text, "governance": Shape.policy])
+        .described("The policies of the subtrees around the namespace, such as `team/**`, which also hold in it.")
+
+    static let standard = Shape.object([
+        "namespace": .text, "standard_id": .text.orNull, "title?": .text, "content?": .text, "priority?": .integer,
+        "governance?": Shape.policy, "warning?": .text, "subtree_policies?": subtreePolicies,
+    ]).named("Standard")
+
+    static let inherited = Shape.object([
+        "namespace": .text, "chain": .texts, "count": .count, "standards": .list(standard),
+        "subtree_policies?": subtreePolicies,
+    ]).named("InheritedStandards")
+
+    static let newStandard = Shape.object([
+        "id?": .text.described("The memory to use as the standard. If omitted, a placeholder is created."),
+        "parent?": .text,
+        "governance?": Shape.policy,
+    ]).named("NewStandard")
+
+    static let standardSet = Shape.object([
+        "namespace": .text, "set": .flag, "standard_id": .text, "parent?": .text, "governance?": Shape.policy,
+    ]).named("StandardReceipt")
+
+    static let cleared: Shape = ["namespace": .text, "cleared": .flag]
+
+    static let tree = Shape.object([
+        "name": .text, "namespace": .text, "count": .count, "subtree_count": .count,
+        "children": .list(.reference("NamespaceNode")),
+    ]).named("NamespaceNode")
 }

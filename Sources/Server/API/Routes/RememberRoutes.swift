@@ -5,7 +5,13 @@ import Operations
 
 /// The route that stores a bare text.
 enum RememberRoutes {
-    static let all = [Route("POST", "/api/v2/remember", .write, remember)]
+    static let all: [Route] = [
+        Route(
+            "POST", "/api/v2/remember", .write, remember, id: "remember", tag: .memories,
+            summary: "Store a text without an expiry, unless a memory already has it",
+            body: ["content": .text, "namespace?": .text, "source?": .choice(Validation.sources), "agent_id?": .text],
+            responses: [200: Shapes.remembered, 201: Shapes.remembered, 202: Shape.queuedAction])
+    ]
 
     private static func remember(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["content", "namespace", "source", "agent_id"], needsBody: true)
@@ -22,4 +28,9 @@ enum RememberRoutes {
             return result.response(202, MemoryRoutes.pendingJSON(id == nil ? .store : .promote, pendingID, id))
         }
     }
+}
+
+private enum Shapes {
+    static let remembered = Shape.object(["created": .flag, "id": .text, "namespace": .text]).named(
+        "Remembered")
 }

@@ -5,11 +5,28 @@ import Operations
 
 /// The routes for search, recall (GET and POST) and the duplicate check.
 enum SearchRoutes {
-    static let all = [
-        Route("GET", "/api/v1/search", .read, search),
-        Route("GET", "/api/v1/recall", .read, recallByQuery),
-        Route("POST", "/api/v1/recall", .read, recallByBody),
-        Route("POST", "/api/v1/check_duplicate", .read, checkDuplicate),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v1/search", .read, search, id: "searchMemories", tag: .recall,
+            summary: "Find the memories that contain all given words",
+            query: Shape.object(["q": .text]).adding(Shape.memoryFilter),
+            responses: [200: Shape.memoryPage.adding(["results": .list(.memory), "query": .text])], traits: [.gathered]),
+        Route(
+            "GET", "/api/v1/recall", .read, recallByQuery, id: "recall", tag: .recall,
+            summary: "Rank memories by relevance to a query", query: Shapes.question, responses: [200: Shapes.recalled],
+            traits: [.gathered]),
+        Route(
+            "POST", "/api/v1/recall", .read, recallByBody, id: "recallByBody", tag: .recall,
+            summary: "Recall with a request body, for long queries or several tags",
+            body: Shapes.question.adding([
+                "tags?": .texts.described("A memory must have all of these tags."),
+                "filter?": .anyObject.described("A condition on `metadata`."),
+            ]).named("Question"), responses: [200: Shapes.recalled], traits: [.gathered]),
+        Route(
+            "POST", "/api/v1/check_duplicate", .read, checkDuplicate, id: "checkDuplicate", tag: .recall,
+            summary: "Find the most similar memory; requires an embedding model",
+            body: ["title": .text, "content": .text, "namespace?": .text, "threshold?": .number],
+            responses: [200: Shapes.duplicate], traits: [.gathered]),
     ]
 
     private static func search(_ call: RouteCall) async throws -> APIResponse {
@@ -154,4 +171,38 @@ enum SearchRoutes {
                 "threshold": .double(Double(check.threshold)),
             ])
     }
+}
+
+private enum Shapes {
+    static let question: Shape = [
+        "context": .text.described("The query, in free text."), "namespace?": .text,
+        "subtree?": Shape.subtreeFlag, "filter?": Shape.filterText,
+        "limit?": .count.described("10 by default, at most 50."),
+        "tags?": .text.described("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
+        "budget_tokens?": .count.described("The most tokens that the titles and contents may have together."),
+        "ranking?": Shape.choice(RecallQuery.Ranking.allCases.map(\.rawValue)).named("Ranking"),
+        "explain?": .flag.described("Include the components of each memory's score."),
+        "touch?": .flag.described("If false, the recall does not count as an access."),
+        "min_score?": .number.range(0...1)
+            .described("Omit memories with a lower `relevance`. \(RecallQuery.usualMinScore) suits the default model."),
+        "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
+        "snippet?": .flag.described("Include the best-matching passage of each memory."),
+        "all_shards?": .flag.described("In a fleet, ask every shard in reach instead of those that its index chooses."),
+        "after?": .text.described("In a fleet, writes that the recall must see, as `SHARD:INDEX` with commas."),
+        "utc_offset_minutes?": .integer.range(MemoryOperations.utcOffsetsMinutes)
+            .described("How far the caller's clock is ahead of UTC, for words such as yesterday."),
+    ]
+
+    static let recalled = Shape.object([
+        "memories": .list(.scoredMemory), "count": .count,
+        "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
+        "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count, "filtered?": Shape.filteredFlag,
+        "shards_skipped?": .count.described("The shards in which a fleet's shared index knows of no good match."),
+        "hint?": .text.described("Why hits may be missing: the token budget, the namespace, a shard, or no model."),
+    ]).named("Recalled")
+
+    static let duplicate: Shape = [
+        "is_duplicate": .flag, "threshold": .number, "candidates_scanned": .count, "suggested_merge": .text.orNull,
+        "nearest": Shape.object(["id": .text, "namespace": .text, "title": .text, "similarity": .number]).orNull,
+    ]
 }

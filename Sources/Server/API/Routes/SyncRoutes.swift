@@ -5,11 +5,17 @@ import Operations
 
 /// The v0.6.3 sync routes, through which peers push their changes and pull this store's changes.
 enum SyncRoutes {
-    static let all = [
+    static let all: [Route] = [
         // Ignore `Idempotency-Key`. A peer sends the memory's id in it, which may be non-ASCII and repeats for each
         // change.
-        Route("POST", "/api/v1/sync/push", .sync, push, optionHeaders: .ignored),
-        Route("GET", "/api/v1/sync/since", .sync, since, optionHeaders: .consistency),
+        Route(
+            "POST", "/api/v1/sync/push", .sync, push, optionHeaders: .ignored, id: "pushChanges", tag: .transfer,
+            summary: "Receive changes from a federated store", body: Shapes.push, responses: [200: Shapes.pushed]),
+        Route(
+            "GET", "/api/v1/sync/since", .sync, since, optionHeaders: .consistency, id: "listChanged", tag: .transfer,
+            summary: "List the memories that changed after a time",
+            query: ["since?": .writtenTime, "after_id?": .text, "limit?": .count, "peer?": .text],
+            responses: [200: Shapes.changed]),
     ]
 
     private static func push(_ call: RouteCall) async throws -> APIResponse {
@@ -102,4 +108,31 @@ extension PushReport {
             "receiver_clock": ["entries": .object(entries)],
         ]
     }
+}
+
+private enum Shapes {
+    static let presenceTimes = Shape.map(.time)
+
+    static let push: Shape = [
+        "sender_agent_id": .text, "memories": .list(.memory), "dry_run?": .dryRun, "deletions?": .texts,
+        "archives?": .texts, "restores?": .texts, "links?": .list(.link), "link_removals?": .list(.linkKey),
+        "link_ends?": Shape.anyObjects, "pendings?": .list(.pendingAction), "namespace_meta?": Shape.anyObjects,
+        "entity_aliases?": Shape.anyObjects,
+        "pending_decisions?": .list(["id": .text, "approved": .flag, "decider": .text]),
+        "namespace_meta_clears?": .texts, "sender_store_id?": .text, "removal_times?": presenceTimes,
+        "revival_times?": presenceTimes,
+    ]
+
+    static let pushed: Shape = [
+        "applied": .count, "deleted": .count, "archived": .count, "restored": .count, "links_applied": .count,
+        "pendings_applied": .count, "pending_decisions_applied": .count, "namespace_meta_applied": .count,
+        "namespace_meta_cleared": .count, "noop": .count, "skipped": .count, "dry_run": .flag,
+        "receiver_agent_id": .text, "receiver_clock": ["entries": .map(.text)], "store_id?": .text,
+    ]
+
+    static let changed: Shape = [
+        "memories": .list(.memory), "count": .count, "limit": .count, "updated_since": .text.orNull,
+        "earliest_updated_at": .time.orNull, "latest_updated_at": .time.orNull, "after_id?": .text,
+        "revival_times?": presenceTimes, "store_id?": .text,
+    ]
 }

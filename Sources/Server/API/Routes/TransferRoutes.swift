@@ -5,13 +5,25 @@ import Operations
 
 /// The export and import routes.
 enum TransferRoutes {
-    static let all = [
-        Route("GET", "/api/v1/export", .read, export),
-        Route("POST", "/api/v1/import", .write, importExported),
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v1/export", .read, export, id: "exportAll", tag: .transfer,
+            summary: "Export a point-in-time snapshot of all data",
+            query: ["records?": .flag.described("If false, records are left out.")], responses: [200: Shapes.export]),
+        Route(
+            "POST", "/api/v1/import", .write, importExported, id: "importExport", tag: .transfer,
+            summary: "Import an export of up to \(ImportBatch.memoriesMax) memories", query: Shapes.conflict,
+            body: Shapes.export, responses: [200: Shapes.imported]),
     ]
     /// The route to which `mneme import` sends the rows of a v0.6.3 database, including data that a v0.6.3 JSON export
     /// omits.
-    static let databaseImport = [Route("POST", "/cluster/v1/import", .write, importDatabase).acceptingLargeBodies()]
+    static let databaseImport: [Route] = [
+        Route(
+            "POST", "/cluster/v1/import", .write, importDatabase, id: "importRows", tag: .transfer,
+            summary: "Import the rows of a v0.6.3 database, skipping invalid ones", query: Shapes.conflict,
+            body: Shapes.export, responses: [200: Shapes.imported]
+        ).acceptingLargeBodies()
+    ]
 
     private static func export(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.export(call.caller, withRecords: call.query.bool("records") ?? true)
@@ -221,4 +233,34 @@ extension BodyFields {
             namespace: requiredText("namespace"), memoryID: requiredText("standard_id"),
             parent: optionalText("parent_namespace"), updatedAt: updatedAt)
     }
+}
+
+private enum Shapes {
+    static let link = Shape.linkKey.adding([
+        "created_at": .time, "valid_from?": .time, "valid_until?": .time, "observed_by?": .text,
+    ]).named("ExportedLink")
+
+    /// The lists of an export. Those that clients only pass through are described as arbitrary objects.
+    static let lists: Shape = [
+        "memories": .list(.memory), "links?": .list(link), "format_version?": .count, "archived?": Shape.anyObjects,
+        "archived_links?": Shape.anyObjects, "link_history?": Shape.anyObjects, "link_signatures?": Shape.anyObjects,
+        "aliases?": Shape.anyObjects, "standards?": Shape.anyObjects,
+        "set_lives?": Shape.anyObjects, "subscriptions?": Shape.anyObjects, "pending?": Shape.anyObjects,
+        "signers?": Shape.anyObjects,
+        "records?": Shape.anyObjects.described("Records, in which `json` holds the text of the value."),
+    ]
+
+    static let export = lists.adding(["count?": .count, "exported_at?": .time]).named("Export")
+
+    static let conflict: Shape = [
+        "on_conflict?": Shape.choice(ConflictRule.allCases.map(\.name)).named("ConflictRule")
+    ]
+
+    static let imported = Shape.object([
+        "imported": .count, "links": .count, "errors": .texts,
+        "merged": Shape.map(.text).described(
+            "Maps the id of each merged row to the id of the memory with the same title."),
+        "created?": .count, "replaced?": .count, "skipped?": .count, "unchanged?": .count, "notes?": .texts,
+        "records?": ["created": .count, "replaced": .count, "skipped": .count, "unchanged": .count],
+    ]).named("ImportReport")
 }

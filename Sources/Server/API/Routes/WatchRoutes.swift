@@ -5,7 +5,13 @@ import Operations
 
 /// The route that streams changes as server-sent events.
 enum WatchRoutes {
-    static let all = [Route("GET", "/api/v2/watch", .read, watch, optionHeaders: .ignored)]
+    static let all: [Route] = [
+        Route(
+            "GET", "/api/v2/watch", .read, watch, optionHeaders: .ignored, id: "watch", tag: .watch,
+            summary: "Follow the changes after a position; 410 if they cannot be served", query: Shapes.query,
+            headers: ["Last-Event-ID?": .text.described("A position. It takes precedence over `after`.")],
+            responses: [200: Shapes.events, 410: ["error": .text]], responseType: "text/event-stream")
+    ]
 
     private static func watch(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields(query: ["namespace", "after"])
@@ -69,4 +75,18 @@ enum WatchRoutes {
         }
         return .object(object)
     }
+}
+
+private enum Shapes {
+    static let query: Shape = [
+        "namespace?": .text.described("`team`, `team/**` for its subtree, or `**`, the default."),
+        "after?": .text.described("An event's id, or the `X-Mneme-Position` of a read. The default is now."),
+    ]
+
+    static let events = Shape.text.described(
+        """
+        Server-sent events. Each change has its position as `id`, and as `data` a JSON object with `kind`, `id`, \
+        `namespace`, `title`, `agent_id`, `version` and `at`, and for a record `space` and `key`. A block without data \
+        reports progress. An event named `error` ends the stream.
+        """)
 }
