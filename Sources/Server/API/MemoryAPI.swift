@@ -202,7 +202,7 @@ public struct MemoryAPI: Sendable {
         if operations.isInFleet, let shard = try request.headers.single("X-Mneme-Shard"), !shard.isEmpty {
             // The body was discarded, so it cannot be forwarded.
             if request.bodyExceedsLimit { throw APIFailure.bodyTooLarge(bytesMax: request.bodyBytesMax) }
-            caller.confinedShard = shard
+            caller.routing.confinedShard = shard
         }
         switch route.optionHeaders {
         case .consistency: caller.consistency = try ConsistencyHeader.read(request)

@@ -16,7 +16,7 @@ extension RouteCall {
 
     /// A `hint` about the shards that the answer lacks, for clients that do not know `missing_shards`.
     var missingShardsHint: String? {
-        guard let names = caller.missingShards?.names, !names.isEmpty else { return nil }
+        guard let names = caller.routing.missingShards?.names, !names.isEmpty else { return nil }
         return "memories may be missing, because these shards did not answer: \(names.joined(separator: ", "))"
     }
 
@@ -37,7 +37,7 @@ extension Route {
             caller.allowMissingShards(partial: try call.partialOption())
             var response = try await handler(
                 RouteCall(call.request, parameter: call.parameter, caller, call.operations, call.counters))
-            guard let missing = caller.missingShards?.names, !missing.isEmpty else { return response }
+            guard let missing = caller.routing.missingShards?.names, !missing.isEmpty else { return response }
             // A gathered answer is an object with at least one member. It is not parsed, because a record's value must
             // keep its bytes.
             let member = Array(#""missing_shards":\#(JSONValue.strings(missing).text),"#.utf8)

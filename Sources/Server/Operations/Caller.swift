@@ -34,22 +34,7 @@ public struct Caller: Sendable {
     public var waitMillisecondsMax = Int.max
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var tracedIndexes: TracedIndexes?
-    /// The only shard of a fleet that serves the request (`X-Mneme-Shard`).
-    public var confinedShard: String?
-    /// Set for one shard's part of a gathered read, which fails unless the shard has this epoch in the state it reads.
-    var expectedEpoch: UInt64?
-    /// Whether a gathered read may leave out any shard that does not answer.
-    public var acceptsPartial = false
-    /// Receives the shards that were left out. If nil, none may be.
-    public var missingShards: MissingShards?
-    /// If set, a gathered read may leave out the shards that own nothing of this, even without `acceptsPartial`.
-    var requiredReach: ShardReach?
-    /// Whether a call fails at once if all nodes of its shard are down, because the request can do without it.
-    var skipsDownShards = false
-    /// The version of the map of the node that sent the request, or nil if a client sent it.
-    var senderMapVersion: UInt64?
-    /// This shard's epoch when the request was routed. Nil outside a fleet.
-    var routedEpoch: UInt64?
+    public var routing = RequestRouting()
 
     public init(permissions: Access, name: String? = nil, client: (any WaitingClient)? = nil) {
         self.permissions = permissions
@@ -85,7 +70,7 @@ public struct Caller: Sendable {
     }
 
     /// Whether another node of the fleet sent the request. Such a request is never forwarded again.
-    public var isForwarded: Bool { senderMapVersion != nil }
+    public var isForwarded: Bool { routing.senderMapVersion != nil }
     var permit: Permit? { if case .key(let permit) = identity { permit } else { nil } }
     var isKeyless: Bool { if case .keyless = identity { true } else { false } }
     public var hasPresentedSecret: Bool {

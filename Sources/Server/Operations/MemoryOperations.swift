@@ -116,11 +116,11 @@ public final class MemoryOperations: Sendable {
         let agentID = caller.permit?.key.agentID
         let cluster = watchedCluster
         try check(viewingNamespace.flatMap(Validation.namespace), of: "as_agent")
-        let epoch = caller.expectedEpoch
+        let epoch = caller.routing.expectedEpoch
         let stamping: Read<Stamped<Value>?> = { (reader) throws(StoreError) in
             guard epoch == nil || epoch == reader.fleet?.epoch else { return nil }
             // An epoch is published before its rows are readable, so a snapshot can be older than the routing.
-            if let routed = caller.routedEpoch, reader.fleet?.epoch ?? routed < routed { return nil }
+            if let routed = caller.routing.routedEpoch, reader.fleet?.epoch ?? routed < routed { return nil }
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
             stamp.position = cluster.map {

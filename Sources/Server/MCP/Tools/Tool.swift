@@ -150,7 +150,7 @@ struct Tool: Sendable {
         }
         do {
             let result = try await handler(call).adding("warning", arguments.warning.map { .string($0) })
-            return text(of: result.naming(missingShards: call.caller.missingShards?.names ?? []), call)
+            return text(of: result.naming(missingShards: call.caller.routing.missingShards?.names ?? []), call)
         } catch {
             // A misnamed argument is often the cause of the failure.
             var failure = CallFailure(error)

@@ -80,7 +80,7 @@ public actor FleetWatch {
     ) async throws(OperationError) {
         (self.operations, self.pattern) = (operations, pattern)
         var caller = caller
-        (caller.acceptsPartial, caller.missingShards) = (false, nil)
+        (caller.routing.acceptsPartial, caller.routing.missingShards) = (false, nil)
         self.caller = caller
         let reach = ShardReach(try operations.watchedNamespaces(pattern ?? Grant.everywhere, caller))
         try Self.check(shardCount: operations.owners(within: reach, caller)?.count ?? 0)

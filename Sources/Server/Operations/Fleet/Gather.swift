@@ -25,7 +25,7 @@ extension MemoryOperations {
     private static let partsAtOnceMax = 16
     /// Clients give an attempt 10 s, and must learn before then which shard is silent.
     private static let partMillisecondsMax = 8_000
-    /// The wait for a shard outside `Caller.requiredReach`. It covers an election, or the embedding of recent writes.
+    /// The wait for a shard outside `requiredReach`. It covers an election, or the embedding of recent writes.
     private static let optionalPartMillisecondsMax = 3_000
 
     public var isInFleet: Bool { service.fleet() != nil }
@@ -42,13 +42,13 @@ extension MemoryOperations {
         within reach: @autoclosure () -> ShardReach, _ caller: Caller,
         _ body: (Caller) async throws(OperationError) -> Value
     ) async throws(OperationError) -> Value? {
-        guard let own = service.fleet()?.shardName, caller.expectedEpoch == nil, let map = fleetMap() else {
+        guard let own = service.fleet()?.shardName, caller.routing.expectedEpoch == nil, let map = fleetMap() else {
             return try await body(caller)
         }
         try caller.authorize(.read)
         let owners = caller.owners(within: reach(), in: map)
         if let other = owners.first(where: { $0 != own }) {
-            if owners.count == 1, !caller.isForwarded, !caller.acceptsPartial { throw .elsewhere(other) }
+            if owners.count == 1, !caller.isForwarded, !caller.routing.acceptsPartial { throw .elsewhere(other) }
             return nil
         }
         do { return try await body(caller.expecting(epoch: map.epoch(of: own))) } catch {
@@ -74,7 +74,7 @@ extension MemoryOperations {
     }
 
     /// Makes the calls that `plan` returns for each shard, and starts again if a shard has another epoch than the map.
-    /// - Returns: The replies to the last plan, ordered by shard. Missing ones are noted in `caller.missingShards`.
+    /// - Returns: The replies to the last plan, ordered by shard. Missing ones are noted in `missingShards`.
     /// - Throws: An error that names the missing shards, unless the caller accepts a partial answer.
     func gather<Call: ShardCall>(
         _ caller: Caller, plan: (FleetMap) throws(OperationError) -> [String: Call]
@@ -91,7 +91,7 @@ extension MemoryOperations {
             var isMoving = false
             let required = caller.requiredShards(in: map)
             // Asking a shard that the answer already lacks would double the wait.
-            let absent = caller.missingShards?.names.filter { caller.canDoWithout($0, required) } ?? []
+            let absent = caller.routing.missingShards?.names.filter { caller.canDoWithout($0, required) } ?? []
             let calls = try plan(map).filter { !absent.contains($0.key) }
             let replies = await ask(each: calls, as: { Self.caller(caller, ofPartOn: $0, map, required) })
             for part in replies {
@@ -117,8 +117,8 @@ extension MemoryOperations {
                 continue
             }
             let needed = missing.filter { !caller.canDoWithout($0.shard, required) }
-            guard needed.isEmpty else { throw .incomplete(needed, offersPartial: caller.missingShards != nil) }
-            caller.missingShards?.add(missing.map(\.shard))
+            guard needed.isEmpty else { throw .incomplete(needed, offersPartial: caller.routing.missingShards != nil) }
+            caller.routing.missingShards?.add(missing.map(\.shard))
             return parts
         }
     }
@@ -127,8 +127,10 @@ extension MemoryOperations {
         _ caller: Caller, ofPartOn shard: String, _ map: FleetMap, _ required: Set<String>?
     ) -> Caller {
         var asking = caller.expecting(epoch: map.epoch(of: shard))
-        asking.skipsDownShards = caller.canDoWithout(shard, required)
-        let limit = asking.skipsDownShards && !caller.acceptsPartial ? optionalPartMillisecondsMax : partMillisecondsMax
+        asking.routing.skipsDownShards = caller.canDoWithout(shard, required)
+        let limit =
+            asking.routing.skipsDownShards && !caller.routing.acceptsPartial
+            ? optionalPartMillisecondsMax : partMillisecondsMax
         asking.waitMillisecondsMax = min(caller.waitMillisecondsMax, limit)
         return asking
     }
@@ -185,19 +187,19 @@ extension Caller {
     /// - Parameter partial: True lets the read do without any shard, and false without none. With nil, it may do without
     ///   those that only hold what its namespace inherits.
     public mutating func allowMissingShards(partial: Bool?) {
-        acceptsPartial = partial == true
-        missingShards = partial == false ? nil : MissingShards()
+        routing.acceptsPartial = partial == true
+        routing.missingShards = partial == false ? nil : MissingShards()
     }
 
     func owners(within reach: ShardReach, in map: FleetMap) -> [String] {
-        confinedShard.map { [$0] } ?? reach.limited(to: readableNamespaces).owners(in: map)
+        routing.confinedShard.map { [$0] } ?? reach.limited(to: readableNamespaces).owners(in: map)
     }
 
     /// Lets a read do without the shards that it reaches only through the ancestors of its namespace, `global` or the
     /// key's inbox. Those are usually on the root, without which every other shard must still serve its namespaces.
     func requiring(_ namespace: String?, orBelow: Bool) -> Caller {
         var caller = self
-        caller.requiredReach =
+        caller.routing.requiredReach =
             namespace == nil
             ? ShardReach(permit.flatMap { NamespaceSet(.read, by: $0.key.grants) })
             : ShardReach(namespace, orBelow: orBelow)
@@ -206,17 +208,19 @@ extension Caller {
 
     /// The owners of `requiredReach`, or nil if a read needs every shard that it asks.
     fileprivate func requiredShards(in map: FleetMap) -> Set<String>? {
-        guard let shards = requiredReach.map({ owners(within: $0, in: map) }), !shards.isEmpty else { return nil }
+        guard let shards = routing.requiredReach.map({ owners(within: $0, in: map) }), !shards.isEmpty else {
+            return nil
+        }
         return Set(shards)
     }
 
     fileprivate func canDoWithout(_ shard: String, _ required: Set<String>?) -> Bool {
-        missingShards != nil && (acceptsPartial || required?.contains(shard) == false)
+        routing.missingShards != nil && (routing.acceptsPartial || required?.contains(shard) == false)
     }
 
     fileprivate func expecting(epoch: UInt64) -> Caller {
         var caller = self
-        caller.expectedEpoch = epoch
+        caller.routing.expectedEpoch = epoch
         return caller
     }
 }

@@ -110,7 +110,7 @@ extension MemoryOperations {
         of search: IDSearch, followsTraces: Bool, _ fleet: FleetState, _ map: FleetMap, _ caller: Caller
     ) async throws(OperationError) -> [String] {
         if search.ids.isEmpty { return [] }
-        if caller.confinedShard != nil { return [fleet.shardName] }
+        if caller.routing.confinedShard != nil { return [fleet.shardName] }
         // No barrier is needed to find rows: if they have just left, the epoch has changed and the request runs again.
         var local = search
         local.allowsPrefix = search.allowsPrefix && caller.isForwarded
@@ -132,7 +132,7 @@ extension MemoryOperations {
         }
         if survey.isForDistinctPrefix {
             var impatient = caller
-            impatient.skipsDownShards = true
+            impatient.routing.skipsDownShards = true
             await ask(reach, for: &survey, within: Self.lookupMilliseconds, impatient)
         }
         if !survey.isForDistinctPrefix || !survey.hasMatch {

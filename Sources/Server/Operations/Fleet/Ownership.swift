@@ -97,7 +97,9 @@ extension MemoryOperations {
     }
 
     /// Whether this shard has given or taken a subtree since the request was routed.
-    func hasMoved(during caller: Caller) -> Bool { caller.routedEpoch.map { $0 != service.fleet()?.epoch } ?? false }
+    func hasMoved(during caller: Caller) -> Bool {
+        caller.routing.routedEpoch.map { $0 != service.fleet()?.epoch } ?? false
+    }
 
     func requireSameEpoch(_ caller: Caller) throws(OperationError) {
         if hasMoved(during: caller) { throw OperationError(.moving) }
@@ -106,9 +108,9 @@ extension MemoryOperations {
     /// Throws if a write did nothing because it met a move, or rows of another shard.
     func checkOwnership(of outcome: Outcome, _ caller: Caller) throws(OperationError) {
         if case .refused(.frozen, _) = outcome { throw OperationError(.moving) }
-        if caller.routedEpoch != nil, outcome.foundNothing { try requireSameEpoch(caller) }
+        if caller.routing.routedEpoch != nil, outcome.foundNothing { try requireSameEpoch(caller) }
         guard case .refused(.elsewhere, let owner) = outcome else { return }
-        guard caller.routedEpoch != nil, let shardName else { throw .elsewhere(owner) }
+        guard caller.routing.routedEpoch != nil, let shardName else { throw .elsewhere(owner) }
         try requireSameEpoch(caller)
         throw .acrossShards([shardName, owner])
     }

@@ -70,7 +70,7 @@ extension MemoryOperations {
         while true {
             let version = fleetMap()?.version
             var attempt = caller
-            attempt.routedEpoch = service.fleet()?.epoch
+            attempt.routing.routedEpoch = service.fleet()?.epoch
             do {
                 try requireConfinedShard(caller)
                 let value = try await here(attempt)
@@ -97,11 +97,13 @@ extension MemoryOperations {
     private func downMillisecondsMax(_ caller: Caller) -> Int {
         let wait = min(options.readTimeoutMilliseconds, stepMilliseconds(caller))
         // A node without a leader counts as down, but still answers a stale read.
-        return caller.skipsDownShards ? min(wait, caller.consistency.isStale ? 500 : 0) : wait
+        return caller.routing.skipsDownShards ? min(wait, caller.consistency.isStale ? 500 : 0) : wait
     }
 
     private func requireConfinedShard(_ caller: Caller) throws(OperationError) {
-        guard let shard = caller.confinedShard, let fleet = service.fleet(), shard != fleet.shardName else { return }
+        guard let shard = caller.routing.confinedShard, let fleet = service.fleet(), shard != fleet.shardName else {
+            return
+        }
         guard fleet.shard(named: shard) != nil else {
             throw .invalid(
                 "X-Mneme-Shard names '\(Validation.shortened(shard))', which is not a shard of this fleet; "
@@ -116,7 +118,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> ShardResponse? {
         var owner: String?
         if case .elsewhere(let shard) = error.reason, shard != shardName { owner = shard }
-        if let owner, let confined = caller.confinedShard, confined != owner {
+        if let owner, let confined = caller.routing.confinedShard, confined != owner {
             // This node may not have applied the move that made its shard the owner.
             try await barrier(.linearizable, caller)
             if hasMoved(during: caller) { return nil }
@@ -157,7 +159,9 @@ extension MemoryOperations {
 
     /// Returns this node's map if the node that sent the request has an older one.
     func map(newerThanThatOf caller: Caller) -> FleetMap? {
-        guard let version = caller.senderMapVersion, let map = fleetMap(), map.version > version else { return nil }
+        guard let version = caller.routing.senderMapVersion, let map = fleetMap(), map.version > version else {
+            return nil
+        }
         return map
     }
 

@@ -50,7 +50,7 @@ private struct SentCaller: Codable {
         lease = caller.lease?.description
         remainingMilliseconds = caller.deadline == nil ? nil : caller.milliseconds(atMost: 86_400_000)
         waitMillisecondsMax = caller.waitMillisecondsMax == .max ? nil : caller.waitMillisecondsMax
-        expectedEpoch = caller.expectedEpoch
+        expectedEpoch = caller.routing.expectedEpoch
     }
 
     /// Returns the caller without its identity.
@@ -64,7 +64,7 @@ private struct SentCaller: Codable {
         if let lease { caller.lease = try LeaseCondition(parsing: lease, from: "the lease") }
         caller.deadline = remainingMilliseconds.map { .now + .milliseconds($0) }
         caller.waitMillisecondsMax = waitMillisecondsMax ?? .max
-        caller.expectedEpoch = expectedEpoch
+        caller.routing.expectedEpoch = expectedEpoch
         return caller
     }
 }
@@ -108,7 +108,7 @@ extension MemoryOperations {
             throw .invalid("the body of a request changed between two shards; check the proxies between them")
         }
         var caller = try envelope.caller.unverified(client: client)
-        caller.senderMapVersion = envelope.mapVersion
+        caller.routing.senderMapVersion = envelope.mapVersion
         let credential: Credential
         do { credential = try Credential(bytes: envelope.caller.credential.bytes) } catch {
             throw .unavailable("this node cannot read the caller's credential; finish upgrading the nodes of the fleet")

@@ -90,7 +90,7 @@ public struct Watch: Sendable {
 
     private func changes(after start: WatchPosition) async throws(OperationError) -> ShardChanges {
         let reach = ShardReach(namespaces).limited(to: listener.caller.readableNamespaces)
-        let followsMoves = listener.caller.confinedShard == nil
+        let followsMoves = listener.caller.routing.confinedShard == nil
         return try await read { (reader) throws(StoreError) -> ShardChanges? in
             var page = ShardChanges(position: start)
             let scan = try reader.scanChanges(after: start.number) { (change) throws(StoreError) in
