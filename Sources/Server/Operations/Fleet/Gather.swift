@@ -35,25 +35,25 @@ extension MemoryOperations {
         fleetMap().map { caller.owners(within: reach, in: $0) }
     }
 
-    /// Runs `body` if this shard alone can serve the read: outside a fleet, as the only owner, or for its own part.
-    /// - Returns: Nil if the read must be gathered.
+    /// Reads `locally` if this shard alone can serve the read: outside a fleet, as the only owner, or for its own part.
+    /// Otherwise, or if a move interrupts that, reads `acrossShards`.
     /// - Throws: `.elsewhere` if another shard is the only owner, so that the whole request is forwarded.
-    func alone<Value>(
+    func read<Value>(
         within reach: @autoclosure () -> ShardReach, _ caller: Caller,
-        _ body: (Caller) async throws(OperationError) -> Value
-    ) async throws(OperationError) -> Value? {
+        locally: (Caller) async throws(OperationError) -> Value, acrossShards: () async throws(OperationError) -> Value
+    ) async throws(OperationError) -> Value {
         guard let own = service.fleet()?.shardName, caller.routing.expectedEpoch == nil, let map = fleetMap() else {
-            return try await body(caller)
+            return try await locally(caller)
         }
         try caller.authorize(.read)
         let owners = caller.owners(within: reach(), in: map)
         if let other = owners.first(where: { $0 != own }) {
             if owners.count == 1, !caller.isForwarded, !caller.routing.acceptsPartial { throw .elsewhere(other) }
-            return nil
+            return try await acrossShards()
         }
-        do { return try await body(caller.expecting(epoch: map.epoch(of: own))) } catch {
+        do { return try await locally(caller.expecting(epoch: map.epoch(of: own))) } catch {
             guard case .moving = error.reason else { throw error }
-            return nil
+            return try await acrossShards()
         }
     }
 

@@ -51,15 +51,15 @@ extension MemoryOperations {
         status: String?, limit: Int?, before: Int64?, after: TimePosition? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Page<PendingAction>> {
         let limit = min(limit ?? Self.pendingDefault, PageLimits.rowsMax)
-        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+        return try await read(within: .subtree(nil), caller) { (caller) throws(OperationError) in
             try await pagedQuery("pending", caller) { (reader, now) throws(StoreError) in
                 let rows = try reader.selectPending(
                     status: status, limit: limit, before: before, after: after, now: now.text)
                 return try reader.page(rows, limit: limit)
             }
+        } acrossShards: { () throws(OperationError) in
+            try await gatherPending(status: status, limit: limit, after: after, caller)
         }
-        if let own { return own }
-        return try await gatherPending(status: status, limit: limit, after: after, caller)
     }
 
     /// Approves a pending action, which is executed once it has enough approvals.

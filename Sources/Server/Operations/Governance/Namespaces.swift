@@ -14,14 +14,14 @@ extension MemoryOperations {
     func namespaceCounts(
         prefix: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
-        let own = try await alone(within: .subtree(prefix), caller) { (caller) throws(OperationError) in
+        try await read(within: .subtree(prefix), caller) { (caller) throws(OperationError) in
             try await query("namespaces", caller) { (reader, now) throws(StoreError) in
                 try reader.namespaceCounts(prefix: prefix, now: now.text)
             }
-        }
-        if let own { return own }
-        return try await merge(gather(NamespaceCountsCall(prefix: prefix), within: .subtree(prefix), caller)) {
-            Array($0.joined()).largestFirst
+        } acrossShards: { () throws(OperationError) in
+            try await merge(gather(NamespaceCountsCall(prefix: prefix), within: .subtree(prefix), caller)) {
+                Array($0.joined()).largestFirst
+            }
         }
     }
 
@@ -29,13 +29,13 @@ extension MemoryOperations {
     public func namespaceNames(
         after cursor: String, limit: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
-        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+        try await read(within: .subtree(nil), caller) { (caller) throws(OperationError) in
             try await query("namespace names", caller) { (reader, now) throws(StoreError) in
                 try reader.namespaceNames(after: cursor, limit: limit, now: now.text)
             }
+        } acrossShards: { () throws(OperationError) in
+            try await gatherNames(NamespaceNamesCall(after: cursor, limit: limit, withStandard: false), caller)
         }
-        if let own { return own }
-        return try await gatherNames(NamespaceNamesCall(after: cursor, limit: limit, withStandard: false), caller)
     }
 
     /// Returns the namespace tree with memory counts, optionally limited to the subtree at `prefix`.
@@ -48,14 +48,14 @@ extension MemoryOperations {
         try check(root.flatMap(Validation.namespace), of: "namespace_prefix")
         let depth = min(depth ?? .max, Validation.namespaceSegmentsMax)
         let limit = min(max(1, limit ?? Self.taxonomyLimitDefault), Self.taxonomyLimitMax)
-        let own = try await alone(within: .subtree(root), caller) { (caller) throws(OperationError) in
+        return try await read(within: .subtree(root), caller) { (caller) throws(OperationError) in
             try await query("taxonomy", caller) { (reader, now) throws(StoreError) in
                 try reader.taxonomy(prefix: root, depth: depth, limit: limit, now: now.text)
             }
+        } acrossShards: { () throws(OperationError) in
+            let counts = try await namespaceCounts(prefix: root, caller)
+            return counts.with(Taxonomy(counts.value, prefix: root, depth: depth, limit: limit))
         }
-        if let own { return own }
-        let counts = try await namespaceCounts(prefix: root, caller)
-        return counts.with(Taxonomy(counts.value, prefix: root, depth: depth, limit: limit))
     }
 
     /// Returns the standard of a namespace, or nil if it has none, and the subtree policies that also hold there.

@@ -71,11 +71,11 @@ extension MemoryOperations {
 
     /// Returns the leases that the caller may see, ordered by name.
     public func leases(_ caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]> {
-        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+        try await read(within: .subtree(nil), caller) { (caller) throws(OperationError) in
             try await leases(named: nil, caller)
+        } acrossShards: { () throws(OperationError) in
+            try await gatherLeases(caller)
         }
-        if let own { return own }
-        return try await gatherLeases(caller)
     }
 
     private func leases(named name: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]> {

@@ -52,12 +52,12 @@ extension MemoryOperations {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
         }
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
-        let own = try await alone(within: ShardReach(project: namespace), caller) { (caller) throws(OperationError) in
+        return try await read(within: ShardReach(project: namespace), caller) { (caller) throws(OperationError) in
             try await query("list", caller) { (reader, now) throws(StoreError) in
                 try reader.current(inProject: namespace, range, filter: filter, now: now.text)
             }
+        } acrossShards: { () throws(OperationError) in
+            try await gatherCurrent(inProject: namespace, range, filter: filter, caller)
         }
-        if let own { return own }
-        return try await gatherCurrent(inProject: namespace, range, filter: filter, caller)
     }
 }

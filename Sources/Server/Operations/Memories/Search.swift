@@ -26,7 +26,7 @@ extension MemoryOperations {
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
-        let own = try await alone(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
+        return try await read(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
             [query] (caller) throws(OperationError) in
             try await pagedQuery("list", caller, limit: query.limit) { (reader, now) throws(StoreError) in
                 var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
@@ -34,9 +34,9 @@ extension MemoryOperations {
                 if page?.count == 0 { page?.hint = try reader.hint(forEmpty: query, now: now.text) }
                 return page
             }
+        } acrossShards: { () throws(OperationError) in
+            try await gatherList(query, counts: counts, caller)
         }
-        if let own { return own }
-        return try await gatherList(query, counts: counts, caller)
     }
 
     /// Returns one page of the memories that contain all words of the query.
@@ -48,7 +48,7 @@ extension MemoryOperations {
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
-        let own = try await alone(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
+        return try await read(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
             [query] (caller) throws(OperationError) in
             try await pagedQuery("search", caller, limit: query.limit) { (reader, now) throws(StoreError) in
                 var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
@@ -58,9 +58,9 @@ extension MemoryOperations {
                 }
                 return page
             }
+        } acrossShards: { () throws(OperationError) in
+            try await gatherSearch(query, caller)
         }
-        if let own { return own }
-        return try await gatherSearch(query, caller)
     }
 
     /// Tells a caller with an empty result that there are memories below its namespace. Nil if there are none.
@@ -137,17 +137,19 @@ extension MemoryOperations {
     private func candidates(
         _ requested: RecallQuery, recentContext: String?, by embedding: EmbeddingService?, _ caller: Caller
     ) async throws(OperationError) -> (found: Stamped<RecallResult>, skipped: Int) {
-        let own = try await alone(within: ShardReach(requested), caller) { (caller) throws(OperationError) in
+        try await read(within: ShardReach(requested), caller) { (caller) throws(OperationError) in
             let query = try await embedded(requested, recentContext: recentContext, by: embedding)
-            return try await semanticQuery("recall", by: embedding, caller) { (reader, late, now) throws(StoreError) in
+            let found = try await semanticQuery("recall", by: embedding, caller) {
+                (reader, late, now) throws(StoreError) in
                 var query = query
                 query.late = late
                 return try reader.recall(query, now: now.text)
             }
+            return (found, 0)
+        } acrossShards: { () throws(OperationError) in
+            let query = try await embedded(requested, recentContext: recentContext, by: embedding)
+            return try await gatherRecall(query, by: embedding, caller)
         }
-        if let own { return (own, 0) }
-        let query = try await embedded(requested, recentContext: recentContext, by: embedding)
-        return try await gatherRecall(query, by: embedding, caller)
     }
 
     private func embedded(
@@ -197,17 +199,17 @@ extension MemoryOperations {
     private func nearest(
         to text: String, in namespace: String?, by embedding: EmbeddingService?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NearestResult> {
-        let own = try await alone(within: ShardReach(namespace, orBelow: false), caller) {
+        try await read(within: ShardReach(namespace, orBelow: false), caller) {
             (caller) throws(OperationError) in
             let vector = try await self.vector(ofMemory: text, by: embedding)
             return try await semanticQuery("check_duplicate", by: embedding, caller) {
                 (reader, late, now) throws(StoreError) in
                 try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
             }
+        } acrossShards: { () throws(OperationError) in
+            let vector = QueryVector(try await self.vector(ofMemory: text, by: embedding), by: embedding)
+            return try await gatherNearest(to: vector, in: namespace, caller)
         }
-        if let own { return own }
-        let vector = QueryVector(try await self.vector(ofMemory: text, by: embedding), by: embedding)
-        return try await gatherNearest(to: vector, in: namespace, caller)
     }
 
     private func vector(ofMemory text: String, by embedding: EmbeddingService?) async throws(OperationError) -> [Float]
@@ -225,11 +227,11 @@ extension MemoryOperations {
 
     /// Returns the store's statistics as of the current time.
     public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {
-        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+        try await read(within: .subtree(nil), caller) { (caller) throws(OperationError) in
             try await query("stats", caller) { (reader, now) throws(StoreError) in try reader.stats(now: now.text) }
+        } acrossShards: { () throws(OperationError) in
+            try await merge(gather(StatsCall(), within: .subtree(nil), caller), StoreStats.init(adding:))
         }
-        if let own { return own }
-        return try await merge(gather(StatsCall(), within: .subtree(nil), caller), StoreStats.init(adding:))
     }
 }
 

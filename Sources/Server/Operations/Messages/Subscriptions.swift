@@ -100,11 +100,11 @@ extension MemoryOperations {
     /// Lists subscriptions, optionally those of one owner. Non-admin keys see only their own.
     public func subscriptions(owner: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[Subscription]>
     {
-        let own = try await alone(within: .subtree(nil), caller) { (caller) throws(OperationError) in
+        try await read(within: .subtree(nil), caller) { (caller) throws(OperationError) in
             try await ownSubscriptions(owner: owner, caller)
+        } acrossShards: { () throws(OperationError) in
+            try await gatherSubscriptions(owner: owner, caller)
         }
-        if let own { return own }
-        return try await gatherSubscriptions(owner: owner, caller)
     }
 
     private func ownSubscriptions(

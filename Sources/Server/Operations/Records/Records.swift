@@ -34,11 +34,14 @@ extension MemoryOperations {
             try await requireLevel(FeatureLevel.externalVectors, for: "searching by a vector", caller)
         }
         try await requireLevel(FeatureLevel.records, for: "reading records", caller)
-        let own = try await alone(within: .union(queries.map { ShardReach($0.selection) }), caller) {
+        var isLocal = true
+        let found = try await read(within: .union(queries.map { ShardReach($0.selection) }), caller) {
             (caller) throws(OperationError) in
             try await recordPages(queries, caller)
+        } acrossShards: { () throws(OperationError) in
+            isLocal = false
+            return try await gatherRecords(addingBases(to: queries, caller), caller)
         }
-        let found = if let own { own } else { try await gatherRecords(addingBases(to: queries, caller), caller) }
         for (index, page) in found.value.enumerated() {
             guard let mismatch = page.mismatch, let vector = queries[index].vector else { continue }
             throw OperationError(
@@ -47,7 +50,7 @@ extension MemoryOperations {
                         + "'\(Validation.shortened(mismatch.space.namespace))' have \(mismatch.dimension); "
                         + "use the model that made those, or select other spaces"))
         }
-        if own != nil { try renew(found.value, of: queries) }
+        if isLocal { try renew(found.value, of: queries) }
         return found
     }
 
@@ -73,14 +76,14 @@ extension MemoryOperations {
         _ spaces: SpaceQuery, _ caller: Caller
     ) async throws(OperationError) -> Stamped<RecordPage<SpaceCount>> {
         try await requireLevel(FeatureLevel.records, for: "listing spaces", caller)
-        let own = try await alone(within: ShardReach(spaces), caller) { (caller) throws(OperationError) in
+        return try await read(within: ShardReach(spaces), caller) { (caller) throws(OperationError) in
             try await query("spaces", caller) { (reader, now) throws(StoreError) in
                 try reader.recordSpaces(spaces, at: now.nanoseconds)
             }
+        } acrossShards: { () throws(OperationError) in
+            let parts = try await gather(SpacesCall(query: spaces.ofEachShard), within: ShardReach(spaces), caller)
+            return merge(parts, spaces.page(merging:))
         }
-        if let own { return own }
-        let parts = try await gather(SpacesCall(query: spaces.ofEachShard), within: ShardReach(spaces), caller)
-        return merge(parts, spaces.page(merging:))
     }
 
     /// Returns this node's number and size of records, or nil if it cannot be read.
