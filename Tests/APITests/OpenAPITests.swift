@@ -32,9 +32,9 @@ struct OpenAPITests {
         let aliases: Set<Substring> = ["body", "callback_url"]
         let document = String(decoding: OpenAPIDocument.bytes, as: UTF8.self)
         var names: Set<Substring> = []
-        for file in try FileManager.default.subpathsOfDirectory(atPath: Self.root + "Sources/Server/API")
-        where file.hasSuffix("Routes.swift") {
-            let source = try String(contentsOfFile: Self.root + "Sources/Server/API/" + file, encoding: .utf8)
+        for file in try FileManager.default.subpathsOfDirectory(atPath: Self.root + "Sources/Server")
+        where file.hasSuffix("Routes.swift") || file.hasSuffix("RecallFields.swift") {
+            let source = try String(contentsOfFile: Self.root + "Sources/Server/" + file, encoding: .utf8)
             names.formUnion(source.matches(of: #/(?:query|fields)\.\w+\("(\w+)"/#).map(\.output.1))
         }
         #expect(names.contains("budget_tokens"))

@@ -50,82 +50,22 @@ enum SearchRoutes {
     }
 
     private static func recallByQuery(_ call: RouteCall) async throws -> APIResponse {
-        let query = call.query
         // In the GET form, a missing context is treated as an empty one.
-        var recallQuery = try RecallQuery(context: query.text("context") ?? "", namespace: query.text("namespace"))
-        recallQuery.limit = try query.unsigned("limit") ?? recallQuery.limit
-        recallQuery.tags = try query.text("tags").map { [$0] } ?? []
-        recallQuery.since = try query.time("since")
-        recallQuery.until = try query.time("until", isEnd: true)
-        recallQuery.asAgent = try query.text("as_agent")
-        recallQuery.budgetTokens = try query.unsigned("budget_tokens")
-        recallQuery.ranking = try query.text("ranking").map(ranking) ?? recallQuery.ranking
-        recallQuery.minScore = try query.number("min_score")
-        recallQuery.tier = try query.tier("tier")
-        recallQuery.filter = try query.filter()
-        recallQuery.wantsPassages = try query.bool("snippet") ?? false
-        recallQuery.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
-        recallQuery.mayUseSharedIndex = try query.bool("all_shards") != true
-        if call.operations.isInFleet { recallQuery.writtenShards = try shards(after: query.text("after")) }
-        if try query.bool("subtree") == true { recallQuery.reach = .subtree }
-        return try await recall(
-            recallQuery, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"),
-            call)
+        try await recall(call.query.text("context") ?? "", call.query, call)
     }
 
     private static func recallByBody(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        var recallQuery = try RecallQuery(
-            context: fields.requiredText("context"), namespace: fields.optionalText("namespace"))
-        recallQuery.limit = try fields.optionalUnsigned("limit") ?? recallQuery.limit
-        if case .array = fields.value("tags") {
-            recallQuery.tags = try fields.texts("tags")
-        } else {
-            recallQuery.tags = try fields.optionalText("tags").map { [$0] } ?? []
-        }
-        recallQuery.since = try fields.time("since")
-        recallQuery.until = try fields.time("until", isEnd: true)
-        recallQuery.asAgent = try fields.optionalText("as_agent")
-        recallQuery.budgetTokens = try fields.optionalUnsigned("budget_tokens")
-        recallQuery.ranking = try fields.optionalText("ranking").map(ranking) ?? recallQuery.ranking
-        recallQuery.minScore = try fields.optionalDouble("min_score")
-        recallQuery.tier = try fields.optionalTier("tier")
-        recallQuery.filter = try fields.filter()
-        recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false
-        recallQuery.utcOffsetMinutes = try fields.optionalInteger32("utc_offset_minutes") ?? 0
-        recallQuery.mayUseSharedIndex = try fields.optionalBool("all_shards") != true
-        if call.operations.isInFleet { recallQuery.writtenShards = try shards(after: fields.optionalText("after")) }
-        if try fields.optionalBool("subtree") == true { recallQuery.reach = .subtree }
-        return try await recall(
-            recallQuery, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
-            reranks: fields.optionalBool("rerank"), call)
-    }
-
-    /// Returns the shards of `SHARD:INDEX,...`. The indexes need no check, because the recall is then linearizable.
-    private static func shards(after text: String?) throws -> [String] {
-        try (text ?? "").split(separator: ",").map { write in
-            guard let match = write.wholeMatch(of: #/\s*([^:]+):[0-9]+\s*/#) else {
-                throw APIFailure.badRequest(
-                    "after takes the X-Mneme-Shard and X-Mneme-Applied-Index of writes, as in s2:812,s5:97; "
-                        + "for a time, use since")
-            }
-            return String(match.1)
-        }
-    }
-
-    private static func ranking(_ text: String) throws -> RecallQuery.Ranking {
-        guard let ranking = RecallQuery.Ranking(rawValue: text) else {
-            let known = RecallQuery.Ranking.allCases.map(\.rawValue).joined(separator: ", ")
-            throw APIFailure.badRequest("ranking must be one of \(known)")
-        }
-        return ranking
+        return try await recall(fields.requiredText("context"), fields, call)
     }
 
     private static func recall(
-        _ recallQuery: RecallQuery, explains: Bool?, touches: Bool?, reranks: Bool?, _ call: RouteCall
+        _ text: String, _ fields: any RecallFields, _ call: RouteCall
     ) async throws -> APIResponse {
+        let recallQuery = try RecallQuery(context: text, fields, isInFleet: call.operations.isInFleet)
+        let explains = try fields.bool("explain") ?? false
         let found = try await call.operations.recall(
-            recallQuery, touches: touches ?? true, reranks: reranks, call.caller)
+            recallQuery, touches: fields.bool("touch") ?? true, reranks: fields.bool("rerank"), call.caller)
         let hits = found.value.hits
         var fields: JSONValue = [
             "count": .count(hits.count), "mode": found.value.mode,
@@ -135,11 +75,11 @@ enum SearchRoutes {
         fields = fields.adding("hint", hint.map(JSONValue.string))
         fields = fields.adding("shards_skipped", found.value.skippedShardCount.map { .count($0) })
         if recallQuery.filter != nil { fields = fields.adding("filtered", true) }
-        if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
+        if explains { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
         let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.estimatedBytes }) { writer in
             for hit in hits {
                 writer.hit(
-                    hit, explain: explains == true ? found.value.explanation(of: hit) : nil,
+                    hit, explain: explains ? found.value.explanation(of: hit) : nil,
                     snippet: recallQuery.wantsPassages ? hit.snippet : nil)
             }
         }

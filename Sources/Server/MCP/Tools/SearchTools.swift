@@ -1,3 +1,4 @@
+import APICodec
 import JSON
 import Operations
 
@@ -24,22 +25,16 @@ enum SearchTools {
             .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree, .filter.advanced,
         ]
     ) { call in
-        var query = try RecallQuery(
-            context: call.requiredText("context"), namespace: call.name("namespace"), limit: call.limit(10, max: 50),
-            tags: call.names("tags") ?? [], since: call.time("since"),
-            until: call.time("until", isEnd: true),
-            asAgent: call.caller.asAgent, budgetTokens: call.integer("budget_tokens"))
-        if call.featureTier == .keyword { query.ranking = .keyword }
-        query.tier = call.tier
-        query.filter = try call.filter()
-        query.minScore = call.number(Property.minScore.name)
-        query.wantsPassages = call.flag("snippet")
+        var query = try RecallQuery(context: call.requiredText("context"), call, isInFleet: call.operations.isInFleet)
+        query.namespace = call.name("namespace")
+        query.limit = call.limit(10, max: 50)
+        query.asAgent = call.caller.asAgent
         query.isForTable = call.table != nil
         query.utcOffsetMinutes = call.utcOffsetMinutes
-        if call.flag("subtree") { query.reach = .subtree }
+        if call.featureTier == .keyword { query.ranking = .keyword }
         let found = try await call.operations.recall(
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
-            reranks: call.arguments["rerank"]?.boolValue, call.claimant
+            reranks: call.bool("rerank"), call.claimant
         ).value
         let standards = try await call.operations.standards(afterRecallIn: query.namespace, call.caller)
         let hits = found.hits.filter { hit in !standards.contains { $0.id == hit.memory.id } }

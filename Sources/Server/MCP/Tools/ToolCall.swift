@@ -19,7 +19,7 @@ struct ToolCall: Sendable {
 
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }
-    var tier: Tier? { text("tier").flatMap(Tier.init(name:)) }
+    var tier: Tier? { self.tier("tier") }
 
     /// The table format (TOON) of the result, or nil for JSON. `explain` forces JSON, because a table cannot show score
     /// components.
@@ -111,6 +111,14 @@ struct ToolCall: Sendable {
         let hasMore = rest != nil || ((limit ?? 0) > 0 && page.continuation != nil)
         return JSONValue.counted(key, Array(rows.prefix(limit ?? .max))).adding("truncated", hasMore ? true : nil)
     }
+}
+
+/// An option that the tool does not declare is absent, because `ToolArguments` has dropped it.
+extension ToolCall: RecallFields {
+    func unsigned(_ key: String) -> Int? { integer(key) }
+    func bool(_ key: String) -> Bool? { arguments[key]?.boolValue }
+    func tier(_ key: String) -> Tier? { text(key).flatMap(Tier.init(name:)) }
+    func tags(_ key: String) -> [String] { names(key) ?? [] }
 }
 
 extension JSONValue {
