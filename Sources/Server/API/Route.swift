@@ -10,7 +10,8 @@ import Operations
 /// 3. List it in `docs/reference/permissions.md`, and call it in `Tests/Integration/ExternalTools/openapi.py`.
 /// 4. If one shard of a fleet must serve it, begin its operation with a check from `Operations/Fleet/Ownership.swift`.
 ///    List it in the table of `docs/reference/fleet-routing.md`.
-/// 5. Run `make openapi` to regenerate `docs/openapi.json`.
+/// 5. Offer it in the Swift and Python clients, or leave it out. `ClientCoverageTests` lists either choice.
+/// 6. Run `make openapi` to regenerate `docs/openapi.json`.
 ///
 /// `MemoryAPI` authenticates the caller and checks `access` before it calls the handler.
 struct Route: Sendable {
