@@ -7,9 +7,9 @@ import Operations
 /// 1. Implement its logic as a method of `MemoryOperations`, which MCP tools can then share.
 /// 2. Add a `Route` beside its handler in a `*Routes` enum, in `API/Routes`, `API/Admin` or `API/Fleet`. A new enum
 ///    goes into `Route.all`. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
-/// 3. List it in `docs/reference/permissions.md`, and call it in `Tests/Integration/ExternalTools/openapi.py`.
+/// 3. List its role and its fleet class in `docs/reference/permissions.md`, and call it in
+///    `Tests/Integration/ExternalTools/openapi.py`.
 /// 4. If one shard of a fleet must serve it, begin its operation with a check from `Operations/Fleet/Ownership.swift`.
-///    List it in the table of `docs/reference/fleet-routing.md`.
 /// 5. Offer it in the Swift and Python clients, or leave it out. `ClientCoverageTests` lists either choice.
 /// 6. Run `make openapi` to regenerate `docs/openapi.json`.
 ///

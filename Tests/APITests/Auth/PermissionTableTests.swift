@@ -13,6 +13,7 @@ struct PermissionTableTests {
     struct Entry: CustomTestStringConvertible {
         var name: String
         var needs: String
+        var fleetClass = ""
         var role: String? { Access.all.names.first { needs.contains("`\($0)`") } }
         var testDescription: String { name }
     }
@@ -24,7 +25,9 @@ struct PermissionTableTests {
             line -> [Entry] in
             let cells = line.components(separatedBy: "|")
             let names = (cells[1] + cells[2]).components(separatedBy: "`").filter { $0.contains(where: \.isLetter) }
-            return names.map { Entry(name: $0, needs: cells[3]) }
+            return names.map {
+                Entry(name: $0, needs: cells[3], fleetClass: cells[4].trimmingCharacters(in: .whitespaces))
+            }
         }
     }
 

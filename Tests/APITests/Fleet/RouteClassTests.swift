@@ -8,20 +8,9 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// Calls every route and tool in the table of docs/reference/fleet-routing.md through a shard that owns nothing.
+/// Calls every route and tool in the table of docs/reference/permissions.md through a shard that owns nothing.
 struct RouteClassTests {
     private typealias Permissions = PermissionTableTests
-
-    private static func classes() throws -> [(name: String, class: String)] {
-        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
-        let page = try String(contentsOfFile: folder + "/../../../docs/reference/fleet-routing.md", encoding: .utf8)
-        let lines = (page.splitOnce("| class | route | MCP |")?.after ?? "").split(separator: "\n").dropFirst()
-        return lines.flatMap { line -> [(name: String, class: String)] in
-            let cells = line.components(separatedBy: "|")
-            let names = (cells[2] + cells[3]).components(separatedBy: "`").filter { $0.contains(where: \.isLetter) }
-            return names.map { ($0, cells[1].trimmingCharacters(in: .whitespaces)) }
-        }
-    }
 
     /// Returns a fleet in which `s1` is the root, `s2` owns the data of `PermissionTableTests`, and `s3` nothing.
     private static func makeFleet() async throws -> TestFleet {
@@ -40,15 +29,17 @@ struct RouteClassTests {
     }
 
     @Test func `the table gives every route and tool one class`() throws {
-        expectSame(try Self.classes().map(\.name).sorted(), Permissions.names.sorted())
+        let classified = try Permissions.entries().filter { !$0.fleetClass.isEmpty }
+        expectSame(classified.map(\.name).sorted(), Permissions.names.sorted())
     }
 
     @Test func `each is served as its class says`() async throws {
         let fleet = try await Self.makeFleet()
         // No request changes anything, so each finds the same rows.
         for name in fleet.names { fleet[name].service.failSubmits(.unavailable(reason: "no writes")) }
-        for (name, kind) in try Self.classes() {
-            let response = await Permissions.call(.init(name: name, needs: ""), fleet.node("s3"), by: "owner")
+        for entry in try Permissions.entries() {
+            let (name, kind) = (entry.name, entry.fleetClass)
+            let response = await Permissions.call(entry, fleet.node("s3"), by: "owner")
             let shard = response.headers["x-mneme-shard"]
             let isRight =
                 switch kind {
