@@ -77,6 +77,8 @@ struct LocatingTests {
         fleet["s3"].service.publishedFleet.withLock { [activated] in $0 = activated }
         let target = fleet.node("s3").with("x-max-wait-ms", "30").with("x-consistency", "stale")
         await target.expect(503, "GET memories?namespace=eu", by: nil)
+        // Unlike a list, this read is never gathered, so only the epoch of its routing reveals the older snapshot.
+        await target.expect(503, "GET contradictions?namespace=eu", by: nil)
     }
 
     @Test func `a prefix is compared with the ids of all shards`() async throws {
