@@ -29,6 +29,7 @@ let support: [Target] = [
         name: "CPostgres", path: "Sources/Support/CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
     .target(name: "Version", path: "Sources/Support/Version"),
+    .target(name: "Randomness", path: "Sources/Support/Randomness"),
     .target(name: "JSON", path: "Sources/Support/JSON"),
     .target(name: "TextFormats", path: "Sources/Support/TextFormats"),
     .target(name: "Posix", path: "Sources/Support/Posix"),
@@ -53,10 +54,10 @@ let support: [Target] = [
         path: "Sources/Support/LegacySync"),
 ]
 
-/// Consensus. `RaftCore` is a separate target without dependencies, so that the compiler keeps it free of I/O.
+/// Consensus. `RaftCore` depends only on a seeded random number generator, so that the compiler keeps it free of I/O.
 let raft: [Target] = [
     .systemLibrary(name: "CLZ4", path: "Sources/Raft/CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
-    .target(name: "RaftCore", path: "Sources/Raft/Core"),
+    .target(name: "RaftCore", dependencies: ["Randomness"], path: "Sources/Raft/Core"),
     .target(
         name: "Raft", dependencies: ["CChecksum", "CLZ4", "Failpoint", "RaftCore"], path: "Sources/Raft",
         exclude: ["CLZ4", "Core", "TCP"]),

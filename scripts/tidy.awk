@@ -64,7 +64,7 @@ FNR == 1 {
     sub(/^\.\//, "", file)
     lines = 0; depth = 0; inText = 0; excused = 0; functions = 0; unproven = 0; hashesExcused = 0; pending = 0; previous = ""; inHead = 1
     isTest = file ~ /^Tests\//
-    isCore = file ~ /^Sources\/Raft\/Core\//
+    isCore = file ~ /^Sources\/(Raft\/Core|Support\/Randomness)\//
     isApply = file ~ /^Sources\/StateMachine\/Apply\//
     functionLimit = isTest ? 80 : 60
     headSeen = 0
@@ -101,8 +101,8 @@ FNR == 1 {
     unproven = code ~ /(@unchecked Sendable|nonisolated\(unsafe\))/ && !commented(raw) ? FNR : 0
     if (code ~ /(-Ounchecked|unsafeFlags)/ || raw ~ /"-Ounchecked"/) report("build-flags", FNR, "-Ounchecked and unsafeFlags are banned")
 
-    if (isCore && code ~ /^[ \t]*(@[A-Za-z_]+ )?(public |internal |private |package )?import /)
-        report("core-import", FNR, "the core imports nothing: no I/O, no Foundation")
+    if (isCore && code ~ /^[ \t]*(@[A-Za-z_]+ )?(public |internal |private |package )?import / && code !~ /import Randomness$/)
+        report("core-import", FNR, "the core imports only Randomness: no I/O, no Foundation")
     # One comment that says why ("only looked up, never iterated") covers the declarations right below it.
     hashes = isCore && code ~ /(Set<|Dictionary<|\[[A-Z][A-Za-z]*: ?\[?[A-Z])/
     if (hashes && !commented(raw) && !hashesExcused) report("core-hashing", FNR, "hash order differs per process: no Set or Dictionary in the core, unless a comment says why it does no harm")

@@ -1,5 +1,5 @@
-/// The core's only source of randomness: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014). The caller supplies the seed,
-/// so runs are reproducible. It is adequate for election jitter but must never be used for secrets.
+/// A seeded random number generator that gives the same sequence on every platform (Steele, Lea and Flood, OOPSLA
+/// 2014). It is adequate for election jitter and test inputs but must never be used for secrets.
 public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     private var state: UInt64
 
