@@ -242,7 +242,7 @@ let faultInjection: [Target] = [
         name: "Harness",
         dependencies: [
             "Client", "ClusterTools", "Drills", "HistoryCheckers", "JSON", "MnemeCrypto", "Posix", "PowerLoss",
-            "Report", "ShimState", "TextFormats", nioCore, nioHTTP, nioPosix,
+            "Randomness", "Report", "ShimState", "TextFormats", nioCore, nioHTTP, nioPosix,
         ], path: "jepsen-like/Harness"),
     .target(name: "ShimState", path: "jepsen-like/Shims/ShimState"),
     .target(name: "DiskShim", dependencies: ["ShimState"], path: "jepsen-like/Shims/DiskShim"),
@@ -324,16 +324,17 @@ let tests: [Target] = [
         name: "HTTPServerTests",
         dependencies: ["HTTPServer", "JSON", "Server", "TestCertificates", "TestSupport", "TLS", nioCore, nioPosix]),
     .testTarget(
-        name: "HarnessTests", dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", nioCore, nioPosix]),
+        name: "HarnessTests",
+        dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", "Randomness", nioCore, nioPosix]),
     .testTarget(name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON", "SimulationCheckers"]),
     .testTarget(name: "JSONTests", dependencies: ["JSON"]),
     .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
     .testTarget(name: "LegacySyncTests", dependencies: ["LegacySync"]),
     .testTarget(
         name: "MCPRelayTests",
-        dependencies: ["ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "MCPRelay", "Posix", "TestSupport"]),
+        dependencies: ["ClusterTools", "HTTPServer", "JSON", "MCP", "MCPRelay", "Posix", "Randomness", "TestSupport"]),
     .testTarget(
-        name: "MCPTests", dependencies: ["API", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "TestSupport"]),
+        name: "MCPTests", dependencies: ["API", "HTTPServer", "JSON", "MCP", "Operations", "Randomness", "TestSupport"]),
     .testTarget(name: "MnemeCryptoTests", dependencies: ["JSON", "MnemeCrypto", "TextFormats"]),
     .testTarget(
         name: "MnemeHTTPClientTests",

@@ -1,4 +1,5 @@
 import Foundation
+import Randomness
 import Testing
 
 @testable import Harness
@@ -8,7 +9,7 @@ import Testing
     @Test(arguments: [3, 4, 5, 7])
     func `the nodes that replace a stale leader are a majority and receive nothing from its side`(count: Int) throws {
         for seed in 1...20 as ClosedRange<UInt64> {
-            var random = SeededRNG(seed: seed)
+            var random = SplitMix64(seed: seed, stream: "")
             let sides = try #require(StaleSides(count: count, leader: 1, &random))
             #expect(sides.others.count == count / 2 + 1)
             #expect(Set(sides.others + sides.companions + [1]) == Set(0..<count))
@@ -25,7 +26,7 @@ import Testing
     }
 
     @Test func `two nodes have no majority without the leader`() {
-        var random = SeededRNG(seed: 1)
+        var random = SplitMix64(seed: 1, stream: "")
         #expect(StaleSides(count: 2, leader: 0, &random) == nil)
     }
 
@@ -33,7 +34,7 @@ import Testing
     func `only the witness belongs to both majorities`(count: Int) throws {
         var led = 0
         for seed in 1...40 as ClosedRange<UInt64> {
-            var random = SeededRNG(seed: seed)
+            var random = SplitMix64(seed: seed, stream: "")
             let roles = try #require(CopyRoles(count: count, leader: 2, &random))
             #expect(roles.laggards.count == count / 2 && roles.others.count == count / 2)
             #expect(Set(roles.laggards + roles.others + [roles.witness]) == Set(0..<count))
@@ -44,7 +45,7 @@ import Testing
     }
 
     @Test func `the last-copy fault has no roles for an even number of nodes`() {
-        var random = SeededRNG(seed: 1)
+        var random = SplitMix64(seed: 1, stream: "")
         #expect(CopyRoles(count: 4, leader: 0, &random) == nil)
     }
 
@@ -87,7 +88,7 @@ import Testing
         let segment = Self.segment(bodies)
         let entries = LogDamage.records(in: segment).filter(\.isEntries)
         for seed in 1...50 as ClosedRange<UInt64> {
-            var random = SeededRNG(seed: seed)
+            var random = SplitMix64(seed: seed, stream: "")
             let offset = try #require(LogDamage.damageOffset(in: segment, &random))
             let hit = try #require(entries.firstIndex { $0.body.contains(offset) })
             #expect(entries.count - hit > 4, "what follows proves that it was durable")
@@ -97,7 +98,7 @@ import Testing
     }
 
     @Test func `a log with too few records is not corrupted`() {
-        var random = SeededRNG(seed: 1)
+        var random = SplitMix64(seed: 1, stream: "")
         #expect(LogDamage.damageOffset(in: Self.segment([(1, 90), (1, 90), (1, 90)]), &random) == nil)
     }
 

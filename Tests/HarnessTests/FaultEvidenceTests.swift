@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import Randomness
 import Synchronization
 import Testing
 
@@ -16,7 +17,7 @@ import Testing
         try RunDirectory.make(directory)
         try Data().write(to: URL(fileURLWithPath: directory + "/empty"))
         for seed in seeds {
-            var random = SeededRNG(seed: seed)
+            var random = SplitMix64(seed: seed, stream: "")
             let path = directory + "/full"
             try content?.write(to: URL(fileURLWithPath: path))
             let damage = try CorruptionNemesis.damage(directory, &random)

@@ -1,3 +1,4 @@
+import Randomness
 import Testing
 
 @testable import Harness
@@ -5,7 +6,7 @@ import Testing
 /// Tests the links that each partition shape cuts, without a network.
 @Suite struct PartitionShapeTests {
     private func links(_ shape: PartitionShape, count: Int = 5, seed: UInt64 = 1) -> Set<Link> {
-        var random = SeededRNG(seed: seed)
+        var random = SplitMix64(seed: seed, stream: "")
         return shape.links(count, first: 2, &random)
     }
     /// Returns the nodes that a node can reach in both directions, including itself.

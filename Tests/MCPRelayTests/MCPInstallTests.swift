@@ -1,8 +1,8 @@
 import ClusterTools
 import Foundation
-import Harness
 import JSON
 import Posix
+import Randomness
 import Testing
 
 @testable import MCPRelay
@@ -67,7 +67,7 @@ struct MCPInstallTests {
     }
 
     @Test func `a damaged file is either rejected or edited into one that parses again`() throws {
-        var random = SeededRNG(seed: 7)
+        var random = SplitMix64(seed: 7, stream: "")
         for _ in 0..<1_500 {
             var text = Array(#"{"a":[1,"\""],"mcpServers":{"b":{},"mneme":{"c":1}}}"#)
             text.replaceSubrange(
@@ -103,7 +103,7 @@ struct MCPInstallTests {
     }
 
     @Test func `a damaged file of hooks is either rejected or edited into one that parses again`() throws {
-        var random = SeededRNG(seed: 8)
+        var random = SplitMix64(seed: 8, stream: "")
         let file = ClientFile(.claude, path: "/file")
         let hooks = HookSet([.list, .recall], executable: "mneme", entryPath: "/e")
         for _ in 0..<500 {
@@ -134,7 +134,7 @@ struct MCPInstallTests {
 
 struct LineSplitterTests {
     @Test func `lines are the same however their bytes arrive`() {
-        var random = SeededRNG(seed: 3)
+        var random = SplitMix64(seed: 3, stream: "")
         for _ in 0..<200 {
             var (splitter, lines, rest) = (
                 LineSplitter(bytesMax: 4), [LineSplitter.Line](), Array("a\n \r\n\nbbbbb\ncccc\n".utf8)[...]

@@ -1,5 +1,5 @@
-import Harness
 import JSON
+import Randomness
 import Testing
 
 @testable import MCP
@@ -147,7 +147,7 @@ struct MCPConversionTests {
     @Test func `a converted value has the schema's type, and its JSON text converts alike`() throws {
         let values: [JSONValue] = ["a", "Mid", " ", "7", "[", "{}", 0, -1, 2.0, 0.5, 1e300, true, .null, [], ["k": 1]]
         let properties = Tool.all.flatMap(\.properties).filter { !$0.acceptsList }
-        var rng = SeededRNG(seed: 44)
+        var rng = SplitMix64(seed: 44, stream: "")
         var accepted = 0
         for _ in 0..<3_000 {
             let property = rng.pick(properties)

@@ -1,5 +1,5 @@
-import Harness
 import JSON
+import Randomness
 import Testing
 
 @testable import MCP
@@ -84,7 +84,7 @@ struct MCPToolTests {
             #"["a","a","b","ai:x","related_to","mid"," ","\u0000","*","2026-01-01","#
                 + #"0,1,-1,9223372036854775807,1e308,true,null,[],["a","b"],{}]"#
         )
-        var rng = SeededRNG(seed: 24)
+        var rng = SplitMix64(seed: 24, stream: "")
         for permissions in [Access.read, .all] {
             let service = try LocalService()
             let operations = MemoryOperations(service: service)
@@ -117,7 +117,7 @@ struct MCPToolTests {
     }
 
     @Test func `every namespace round-trips through its resource URI`() {
-        var rng = SeededRNG(seed: 1)
+        var rng = SplitMix64(seed: 1, stream: "")
         for _ in 0..<500 {
             let name =
                 "n" + (0..<5).map { _ in rng.pick(["a", "/b", "%", "%2F", "#", "?", "ü", "記", "*", "+"]) }.joined()

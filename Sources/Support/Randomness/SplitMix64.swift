@@ -5,6 +5,13 @@ public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
 
     public init(seed: UInt64) { state = seed }
 
+    /// Selects an independent sequence for the same seed. When each part of a run has its own stream, an extra draw in
+    /// one part does not change the others.
+    public init(seed: UInt64, stream: String) {
+        state = stream.utf8.reduce(seed) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        _ = next()
+    }
+
     public mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
         var mixed = state
@@ -17,4 +24,10 @@ public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     public mutating func next(below bound: Int) -> Int {
         Int(next().multipliedFullWidth(by: UInt64(bound)).high)
     }
+
+    /// Returns true with probability `numerator / denominator`.
+    public mutating func chance(_ numerator: Int, of denominator: Int) -> Bool { next(below: denominator) < numerator }
+
+    /// Returns a random element of a non-empty array.
+    public mutating func pick<Element>(_ elements: [Element]) -> Element { elements[next(below: elements.count)] }
 }

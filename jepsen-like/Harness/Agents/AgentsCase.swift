@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
+import Randomness
 import Synchronization
 
 /// Starts many agents of one user at once on an empty directory, and kills them and their node while they store
@@ -71,7 +72,7 @@ public final class AgentsCase: Sendable {
 
     /// Runs one agent and returns the titles that it stored, keyed by memory id.
     private func store(as number: Int, with first: AgentProcess) async throws -> [String: String] {
-        var (agent, rng, titles) = (first, SeededRNG(seed: seed, stream: "agent \(number)"), [String: String]())
+        var (agent, rng, titles) = (first, SplitMix64(seed: seed, stream: "agent \(number)"), [String: String]())
         var deaths = Set((0..<memories).shuffled(using: &rng).prefix(Self.killsEach))
         // Kill the first three agents on their first request: one of them may be the process that is starting the node.
         if number < 3 { deaths.insert(0) }

@@ -2,6 +2,7 @@
 
 import Client
 import JSON
+import Randomness
 
 /// Makes one or two shards unreachable for the others, while clients still reach them. The evidence is the traffic that
 /// the proxy affected.
@@ -13,7 +14,7 @@ public struct ShardCutNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsFleet(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let proxy = bed.mneme?.shardLinks?.proxy else { return nil }
         let count = rng.chance(1, of: 3) ? 2 : 1
         let nodeIndices = Array(bed.database.shards.shuffled(using: &rng).prefix(count).joined())
@@ -33,7 +34,7 @@ public struct RootDownNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsFleet(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let root = mneme.shards.first else { return nil }
         for nodeIndex in root { try await mneme.nodes[nodeIndex].kill() }
         let others = root.upperBound..<mneme.nodes.count

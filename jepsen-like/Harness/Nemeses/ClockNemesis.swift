@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 import ShimState
 
 /// Makes wall clocks jump, drift or strobe back and forth, by milliseconds up to years.
@@ -33,7 +34,7 @@ public struct ClockNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = targetsLeader ? await bed.database.leader().map { [$0] } ?? [] : await Targets.some(bed, &rng)
         guard let shims = bed.mneme?.options.shims, !nodeIndices.isEmpty else { return nil }
         let isStrobe = !targetsLeader && rng.chance(1, of: 4)
@@ -68,7 +69,7 @@ public struct ClockNemesis: Nemesis {
 
     /// Returns a jump of 11 ms to three minutes in either direction, uniform on a log scale, sometimes with a wrong
     /// rate.
-    private static func setting(isStrobe: Bool, _ rng: inout SeededRNG) -> clock_shim_setting {
+    private static func setting(isStrobe: Bool, _ rng: inout SplitMix64) -> clock_shim_setting {
         var setting = clock_shim_setting()
         // A wait on the wall clock does not notice a jump and can last longer by the size of the jump. Strobing makes
         // so many jumps that some hit such a wait, so its jumps are small.
@@ -83,7 +84,7 @@ public struct ClockNemesis: Nemesis {
     /// Returns a jump of one hour to five years, usually forward.
     /// - Parameter number: The position of this clock among the wrong ones. Each gets a different offset, because the
     ///   nodes could not detect wrong clocks that agree with each other.
-    private func largeJump(_ number: Int, _ rng: inout SeededRNG) -> clock_shim_setting {
+    private func largeJump(_ number: Int, _ rng: inout SplitMix64) -> clock_shim_setting {
         let hour: Int64 = 3_600_000_000_000
         let units = [48 * hour, 720 * hour, 8_760 * hour] + (targetsLeader ? [] : [hour])
         let size = rng.pick(units) * Int64.random(in: 1...5, using: &rng)

@@ -4,6 +4,7 @@
 
 import Client
 import JSON
+import Randomness
 
 /// Makes the leader transfer leadership to another node.
 public struct TransferNemesis: Nemesis {
@@ -14,7 +15,7 @@ public struct TransferNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let leader = await mneme.leader() else { return nil }
         let result = await mneme.json(.post("/cluster/v1/transfer", [:]), leader, within: .seconds(8))
         return InjectedFault(nodes: [leader]) { () async throws(HarnessError) in result }
@@ -42,7 +43,7 @@ public struct ReplaceNemesis: Nemesis {
         return needsMneme(bed)
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
             let id = await mneme.nodeID(of: nodeIndex),
             let helper = Targets.running(bed).filter({ $0 != nodeIndex }).randomElement(using: &rng)

@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import Randomness
 
 /// Corrupts a file on one node by flipping bits or truncating it.
 ///
@@ -18,7 +19,7 @@ public struct CorruptionNemesis: Nemesis {
         return needsMneme(bed)
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng) else { return nil }
         // All nodes must be running, so that the corrupted copy is the only one that is lost.
         guard Targets.running(bed).count == mneme.initialMemberCount else { return nil }
@@ -37,7 +38,7 @@ public struct CorruptionNemesis: Nemesis {
 
     /// Corrupts one random file in the directory.
     /// - Returns: A description of the file and the damage, or nil if there is no non-empty file.
-    static func damage(_ directory: String, _ rng: inout SeededRNG) throws(HarnessError) -> JSONValue? {
+    static func damage(_ directory: String, _ rng: inout SplitMix64) throws(HarnessError) -> JSONValue? {
         // Skip spare files and lock files, which hold no data.
         let files = RunDirectory.files(below: directory).filter {
             !$0.hasSuffix(".tmp") && !$0.hasSuffix("lock") && hasBytes($0)

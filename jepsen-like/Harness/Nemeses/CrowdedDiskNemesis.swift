@@ -1,6 +1,7 @@
 import Client
 import Foundation
 import JSON
+import Randomness
 import ShimState
 
 /// Simulates another program that temporarily uses all or nearly all free disk space on some nodes.
@@ -16,7 +17,7 @@ public struct CrowdedDiskNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else { return nil }
         // Target only nodes that are serving. A starting node has released its spare files and may refuse to start on a
         // full disk.

@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 import ShimState
 
 /// Cuts the power of all nodes in the middle of an election during which no disk sync completes.
@@ -26,7 +27,7 @@ public struct CutElectionNemesis: Nemesis {
         needsShims(bed) ?? needsProxy(bed) ?? needsNodes(3, bed)
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader()
         else { return nil }
@@ -51,7 +52,7 @@ public struct CutElectionNemesis: Nemesis {
     /// Performs steps 1 to 3.
     /// - Returns: Nil if the old leader did not restart in time. The links are then already healed.
     private static func elect(
-        _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ rng: inout SeededRNG
+        _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ rng: inout SplitMix64
     ) async throws(HarnessError) -> (loss: UnsyncedLoss, stalls: UInt64)? {
         let everybody = Array(mneme.nodes.indices)
         let links = Link.all(of: everybody.count)

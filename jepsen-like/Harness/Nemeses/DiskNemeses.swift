@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 import ShimState
 
 /// Shared code of the nemeses that make disks fill up, fail to sync or stall.
@@ -38,7 +39,7 @@ extension Nemesis {
     }
 
     /// Picks a minority of the nodes, with a bias towards the leader.
-    fileprivate func minority(_ bed: TestBed, _ rng: inout SeededRNG) async -> [Int] {
+    fileprivate func minority(_ bed: TestBed, _ rng: inout SplitMix64) async -> [Int] {
         guard let first = await Targets.one(bed, &rng) else { return [] }
         let most = (bed.database.initialMemberCount - 1) / 2
         let others = Targets.running(bed).filter { $0 != first }.shuffled(using: &rng)
@@ -54,7 +55,7 @@ public struct DiskFullNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         var faults = disk_shim_faults()
         faults.space_is_limited = 1
         faults.space_is_copied = rng.chance(1, of: 2) ? 1 : 0
@@ -74,7 +75,7 @@ public struct SyncErrorNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         var faults = disk_shim_faults()
         faults.sync_errors_next = UInt64.random(in: 1...3, using: &rng)
         faults.seed = rng.next()
@@ -92,7 +93,7 @@ public struct DiskStallNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         var faults = disk_shim_faults()
         faults.sync_stall_milliseconds = UInt64(30) << UInt64.random(in: 0...6, using: &rng)
         return try await injectDiskFaults(await minority(bed, &rng), faults, bed, "syncs_stalled") { $0.stalls }

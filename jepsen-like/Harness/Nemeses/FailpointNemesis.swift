@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 
 /// Makes a node kill itself at a failpoint, a named point in its code that an external signal would be unlikely to hit.
 ///
@@ -36,7 +37,7 @@ public struct FailpointNemesis: Nemesis {
         return needsMneme(bed) ?? needsNodes(3, bed)
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, Targets.running(bed).count == mneme.nodes.count,
             let nodeIndex = await Targets.one(bed, &rng)
         else { return nil }

@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 
 /// Generates extra writes for faults that need the log to grow faster than the workload makes it grow.
 ///
@@ -29,7 +30,7 @@ enum FillerWrites {
     }
 
     private static func write(_ mneme: MnemeDatabase, _ key: String, _ bytes: Int) async {
-        var rng = SeededRNG(seed: UInt64.random(in: .min ... .max))
+        var rng = SplitMix64(seed: UInt64.random(in: .min ... .max), stream: "")
         while !Task.isCancelled {
             guard let leader = await mneme.leader() else {
                 await pause(.milliseconds(50))
@@ -48,7 +49,7 @@ enum FillerWrites {
         }
     }
 
-    private static func text(_ bytes: Int, _ rng: inout SeededRNG) -> String {
+    private static func text(_ bytes: Int, _ rng: inout SplitMix64) -> String {
         // Only the characters "0" to "O" are used, which need no escaping in JSON.
         var letters: [UInt8] = []
         letters.reserveCapacity(bytes + 8)

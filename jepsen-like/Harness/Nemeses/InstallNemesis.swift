@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 
 /// Isolates a follower until it needs a snapshot, then kills it or cuts its power as it installs the snapshot.
 ///
@@ -37,7 +38,7 @@ public struct InstallNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, Targets.running(bed).count == mneme.nodes.count,
             let leader = await mneme.leader()
         else { return nil }
@@ -79,7 +80,7 @@ public struct InstallNemesis: Nemesis {
 
     /// - Returns: Whether unsynced data was lost.
     private static func interrupt(
-        _ nodeIndex: Int, _ interruption: Interruption, _ mneme: MnemeDatabase, _ rng: inout SeededRNG
+        _ nodeIndex: Int, _ interruption: Interruption, _ mneme: MnemeDatabase, _ rng: inout SplitMix64
     ) async throws(HarnessError) -> Bool {
         switch interruption {
         case .nothing: return false

@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 
 /// Kills the leader while all links are slow, so that its successor does not yet know the latest commit index.
 ///
@@ -18,7 +19,7 @@ public struct LameHandoverNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let count = bed.database.nodes.count
         guard let proxy = bed.database.proxy, Targets.running(bed).count == count,
             let leader = await bed.database.leader()

@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 import ShimState
 
 /// The roles of the 2f + 1 nodes in a `last-copies` fault.
@@ -12,7 +13,7 @@ struct CopyRoles: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil for an even node count, where the witness and the lagging nodes would not form a majority.
-    init?(count: Int, leader: Int, _ rng: inout SeededRNG) {
+    init?(count: Int, leader: Int, _ rng: inout SplitMix64) {
         guard count >= 3, count % 2 == 1 else { return nil }
         let followers = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         laggards = followers.prefix(count / 2).sorted()
@@ -71,7 +72,7 @@ public struct LastCopiesNemesis: Nemesis {
         return needsShims(bed) ?? needsProxy(bed) ?? needsNodes(3, bed)
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader(),
             let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &rng)
@@ -108,7 +109,7 @@ public struct LastCopiesNemesis: Nemesis {
     /// Performs steps 1 to 3 and returns the evidence.
     private static func injectFaults(
         _ roles: CopyRoles, _ diskFault: DiskFault, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
-        _ rng: inout SeededRNG
+        _ rng: inout SplitMix64
     ) async throws(HarnessError) -> [(String, JSONValue)] {
         let count = mneme.nodes.count
         await proxy.set(Link.around(roles.laggards, of: count), LinkRule(cut: .drop))
@@ -143,7 +144,7 @@ public struct LastCopiesNemesis: Nemesis {
         return harm
     }
 
-    private static func faults(of diskFault: DiskFault, _ rng: inout SeededRNG) -> disk_shim_faults? {
+    private static func faults(of diskFault: DiskFault, _ rng: inout SplitMix64) -> disk_shim_faults? {
         var faults = disk_shim_faults()
         switch diskFault {
         case .well, .damage, .newFile: return nil

@@ -1,3 +1,5 @@
+import Randomness
+
 /// Delays the followers' responses to the leader, then isolates the leader.
 ///
 /// The last responses arrive when the followers are about to elect a new leader. A leader that measured its lease from
@@ -14,7 +16,7 @@ public struct LateCutNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let proxy = bed.database.proxy, let leader = await bed.database.leader() else { return nil }
         let links = Link.around([leader], of: bed.database.nodes.count)
         guard !links.isEmpty else { return nil }

@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import Randomness
 
 /// Flips a bit in a recent log record that is followed by further records.
 ///
@@ -42,7 +43,7 @@ enum LogDamage {
     }
 
     /// Returns the offset of the byte to damage, or nil if the segment has too few records.
-    static func damageOffset(in segment: Data, _ rng: inout SeededRNG) -> Int? {
+    static func damageOffset(in segment: Data, _ rng: inout SplitMix64) -> Int? {
         let entries = records(in: segment).filter(\.isEntries)
         let candidates = entries.dropLast(following).suffix(newest - following).filter { $0.body.count > fieldBytes }
         guard !candidates.isEmpty else { return nil }
@@ -53,7 +54,7 @@ enum LogDamage {
     /// Flips one bit in the newest log segment.
     /// - Parameter directory: The data directory of a stopped node.
     /// - Returns: A description of the damage, or nil if the segment has too few records.
-    static func flipBit(_ directory: String, _ rng: inout SeededRNG) throws(HarnessError) -> JSONValue? {
+    static func flipBit(_ directory: String, _ rng: inout SplitMix64) throws(HarnessError) -> JSONValue? {
         // Segment numbers are zero-padded, so the last name in sort order is the newest segment.
         let segments = RunDirectory.files(below: directory + "/log").filter { $0.hasSuffix(".log") }
         guard let path = segments.last else { throw HarnessError("\(directory) has no log") }

@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 
 /// Shared code of the nemeses that target the links between federated stores and the stores outside the cluster.
 ///
@@ -19,7 +20,7 @@ public struct StoreLinksNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mesh = bed.mesh else { return nil }
         let count = StoreMesh.names.count
         let first = Int.random(in: 0..<count, using: &rng)
@@ -63,7 +64,7 @@ public struct StoreKillNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mesh = bed.mesh else { return nil }
         let storeIndices = Array((1..<StoreMesh.names.count).shuffled(using: &rng).prefix(rng.chance(1, of: 4) ? 3 : 1))
         let before = storeIndices.map { mesh.process(of: $0).processID }
@@ -93,7 +94,7 @@ public struct LegacyPeerFaultNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mesh = bed.mesh else { return nil }
         let storeIndex = rng.pick(StoreMesh.legacyIndices)
         let fault = rng.pick(faults)

@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 
 /// A fault that has been injected and not yet healed.
 public struct InjectedFault: Sendable {
@@ -32,7 +33,7 @@ public protocol Nemesis: Sendable {
     /// Returns the reason why this run cannot inject the fault, or nil if it can.
     func skipReason(in bed: TestBed) async -> String?
     /// Injects the fault, or returns nil if there is currently no suitable target.
-    func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault?
+    func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault?
 }
 
 extension Nemesis {

@@ -3,6 +3,7 @@
 // The evidence is the traffic that the proxy or the packet filter affected.
 
 import JSON
+import Randomness
 
 /// The topology of a partition.
 enum PartitionShape: String, CaseIterable {
@@ -20,7 +21,7 @@ enum PartitionShape: String, CaseIterable {
 
     /// Returns the links to cut.
     /// - Parameter first: The node that the shape singles out, if it singles one out.
-    func links(_ count: Int, first: Int, _ rng: inout SeededRNG) -> Set<Link> {
+    func links(_ count: Int, first: Int, _ rng: inout SplitMix64) -> Set<Link> {
         let others = (0..<count).filter { $0 != first }.shuffled(using: &rng)
         switch self {
         case .isolate: return Link.between([first], others)
@@ -71,7 +72,7 @@ public struct PartitionNemesis: Nemesis {
         self.shape = shape
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let count = bed.database.nodes.count
         guard count > 1, let first = await Targets.one(bed, &rng) else { return nil }
         // With three nodes a ring cuts no link, and a bridge may only separate two followers, which exchange no
@@ -132,7 +133,7 @@ public struct FlakyLinkNemesis: Nemesis {
         bed.database.proxy == nil ? "needs the proxy, which this run does not use" : nil
     }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let proxy = bed.database.proxy, let first = await Targets.one(bed, &rng) else { return nil }
         let count = bed.database.nodes.count
         let isAll = rng.chance(1, of: 2)

@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 import ShimState
 
 /// Simulates power loss: kills nodes and discards data that they had written but not synced.
@@ -12,14 +13,14 @@ public struct PowerLossNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         return nodeIndices.isEmpty ? nil : try await Self.cut(nodeIndices, bed, &rng)
     }
 
     /// Cuts the power of these nodes, either simultaneously or staggered by up to three seconds each.
     static func cut(
-        _ nodeIndices: [Int], _ bed: TestBed, _ rng: inout SeededRNG
+        _ nodeIndices: [Int], _ bed: TestBed, _ rng: inout SplitMix64
     ) async throws(HarnessError) -> InjectedFault {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("a power loss needs the disk shim")
@@ -63,7 +64,7 @@ struct UnsyncedLoss: Sendable {
     /// Kills the nodes, discards their unsynced data and clears their disk faults.
     /// - Parameter isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     static func cutPower(
-        from nodeIndices: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ rng: inout SeededRNG
+        from nodeIndices: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ rng: inout SplitMix64
     ) async throws(HarnessError) -> UnsyncedLoss {
         for nodeIndex in nodeIndices { mneme.nodes[nodeIndex].killWithoutWaiting() }
         var loss = UnsyncedLoss()
@@ -88,7 +89,7 @@ public struct BlackoutNemesis: Nemesis {
     public init() {}
     public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = Array(0..<bed.database.initialMemberCount)
         var fault = try await PowerLossNemesis.cut(nodeIndices, bed, &rng)
         let start = fault.undo

@@ -1,6 +1,7 @@
 import ClusterTools
 import Foundation
 import JSON
+import Randomness
 
 /// Kills nodes with SIGKILL and restarts them. The evidence is their new process ids.
 public struct KillNemesis: Nemesis {
@@ -8,7 +9,7 @@ public struct KillNemesis: Nemesis {
     public let summary = "one, some or all nodes are killed with SIGKILL and restarted"
     public init() {}
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         guard !nodeIndices.isEmpty else { return nil }
         let before = nodeIndices.map { bed.database.nodes[$0].processID }
@@ -32,7 +33,7 @@ public struct StopNemesis: Nemesis {
     public let holdMilliseconds = 0...500
     public init() {}
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let isRolling = rng.chance(1, of: 3)
         let running = Targets.running(bed).shuffled(using: &rng)
         let nodeIndices = isRolling ? running : await Targets.one(bed, &rng).map { [$0] } ?? []
@@ -74,7 +75,7 @@ public struct PauseNemesis: Nemesis {
     public let holdMilliseconds = 500...6_000
     public init() {}
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         let paused = nodeIndices.filter { bed.database.nodes[$0].pause() }
         guard !paused.isEmpty else { return nil }

@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import Randomness
 
 /// Simulates an operator error: a node's data directory is restored from an older copy and the node is started.
 ///
@@ -21,7 +22,7 @@ public struct RestoredNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) ?? needsNodes(3, bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, Targets.running(bed).count == mneme.nodes.count,
             let nodeIndex = await Targets.one(bed, &rng)
         else { return nil }

@@ -1,5 +1,6 @@
 import ClusterTools
 import JSON
+import Randomness
 
 /// Runs a node with its log output redirected to a full pipe that is never read.
 ///
@@ -11,7 +12,7 @@ public struct SilentLogNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let nodeIndex = await Targets.one(bed, &rng) else { return nil }
         let node = bed.database.nodes[nodeIndex]
         let pipe = try FullPipe(path: "\(bed.directory)/silent-\(bed.uniqueNumber()).pipe")

@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 
 /// The sides of the partition in a `stale-leader` fault.
 struct StaleSides: Hashable, Sendable {
@@ -9,7 +10,7 @@ struct StaleSides: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil if the cluster is too small to form a majority without the leader.
-    init?(count: Int, leader: Int, _ rng: inout SeededRNG) {
+    init?(count: Int, leader: Int, _ rng: inout SplitMix64) {
         let majority = count / 2 + 1
         let rest = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         guard rest.count >= majority else { return nil }
@@ -47,7 +48,7 @@ public struct StaleLeaderNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let count = bed.database.nodes.count
         guard let proxy = bed.database.proxy, Targets.running(bed).count == count,
             let leader = await bed.database.leader(), let sides = StaleSides(count: count, leader: leader, &rng)

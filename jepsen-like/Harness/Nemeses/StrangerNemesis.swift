@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
+import Randomness
 
 /// Starts a foreign cluster with the same name on the port of a stopped node, using that node's id.
 ///
@@ -19,7 +20,7 @@ public struct StrangerNemesis: Nemesis {
 
     public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+    public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let status = ClientRequest(method: "GET", target: "/cluster/v1/status")
         guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
             let other = Targets.running(bed).first(where: { $0 != nodeIndex }),

@@ -1,3 +1,5 @@
+import Randomness
+
 /// Chooses the nodes that a fault targets.
 ///
 /// The choice is biased towards the leader, because faults on the leader expose the most bugs.
@@ -8,7 +10,7 @@ enum Targets {
     }
 
     /// Picks a leader with probability 2/5, and otherwise a random running node.
-    static func one(_ bed: TestBed, _ rng: inout SeededRNG) async -> Int? {
+    static func one(_ bed: TestBed, _ rng: inout SplitMix64) async -> Int? {
         if rng.chance(2, of: 5), let leader = await bed.database.leader(of: rng.pick(bed.database.shards)) {
             return leader
         }
@@ -17,7 +19,7 @@ enum Targets {
     }
 
     /// Picks one node, a minority, a majority or all nodes.
-    static func some(_ bed: TestBed, _ rng: inout SeededRNG) async -> [Int] {
+    static func some(_ bed: TestBed, _ rng: inout SplitMix64) async -> [Int] {
         let running = running(bed)
         let majority = bed.database.initialMemberCount / 2 + 1
         switch Int.random(in: 0..<20, using: &rng) {

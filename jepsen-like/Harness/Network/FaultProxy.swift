@@ -2,6 +2,7 @@ import Client
 import Foundation
 import NIOCore
 import NIOPosix
+import Randomness
 
 /// A TCP proxy that injects faults into the messages between nodes, separately for each direction of each pair.
 ///
@@ -19,7 +20,7 @@ public final class FaultProxy: Sendable {
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = group.next()
         eventLoop = loop
-        let rng = SeededRNG(seed: seed, stream: "proxy")
+        let rng = SplitMix64(seed: seed, stream: "proxy")
         core = NIOLoopBoundBox.makeBoxSendingValue(
             ProxyCore(dialect: dialect, clusterSize: clusterSize, rng: rng, loop: loop), eventLoop: loop)
     }
@@ -96,7 +97,7 @@ final class ProxyCore {
     let dialect: PeerDialect
     let clusterSize: Int
     let loop: any EventLoop
-    var rng: SeededRNG
+    var rng: SplitMix64
     var listeners: [any Channel] = []
     private(set) var rules: [Link: LinkRule] = [:]
     var counters: [Link: LinkCounters] = [:]
@@ -105,7 +106,7 @@ final class ProxyCore {
     var wires: [Int: WireMonitor] = [:]
     private var isStopped = false
 
-    init(dialect: PeerDialect, clusterSize: Int, rng: SeededRNG, loop: any EventLoop) {
+    init(dialect: PeerDialect, clusterSize: Int, rng: SplitMix64, loop: any EventLoop) {
         self.dialect = dialect
         self.clusterSize = clusterSize
         self.rng = rng

@@ -1,5 +1,6 @@
 import Foundation
 import PowerLoss
+import Randomness
 import ShimState
 
 /// Controls the preload libraries that inject disk and clock faults into the nodes.
@@ -71,7 +72,7 @@ public struct Shims: Sendable {
     ///   - data: The directory whose I/O the disk shim intercepted.
     ///   - isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     func losePower(
-        _ nodeIndex: Int, data: String, isTotal: Bool = false, _ rng: inout SeededRNG
+        _ nodeIndex: Int, data: String, isTotal: Bool = false, _ rng: inout SplitMix64
     ) throws(HarnessError) -> power_loss_report {
         let modes = [POWER_LOSS_EVERYTHING, POWER_LOSS_RANDOM, POWER_LOSS_TORN, POWER_LOSS_PREFIX]
         let mode = isTotal ? POWER_LOSS_EVERYTHING : rng.pick(modes)

@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 
 /// Sends random requests as three agents in private namespaces, and compares each response with `RulesModel`.
 ///
@@ -26,7 +27,7 @@ public struct RulesScenario {
     let agents: [String]
     let namespaces: [String]
     let startSeconds: Int64
-    var rng: SeededRNG
+    var rng: SplitMix64
     var model = RulesModel()
     var caller = RulesModel.Caller(name: "")
     /// Every memory id that has ever existed, oldest first.
@@ -47,7 +48,7 @@ public struct RulesScenario {
         agents = ["ada", "bob", "eve"].map { "\(tenant)-\($0)" }
         namespaces = ["", "/u", "/u/t/a", "/u/t/b", "/u/T/a", "/u/tt"].map { tenant + $0 }
         startSeconds = nowSeconds
-        rng = SeededRNG(seed: seed, stream: tenant)
+        rng = SplitMix64(seed: seed, stream: tenant)
     }
 
     /// Performs the given number of random reads and writes, and throws at the first disagreement or missing response.

@@ -1,5 +1,6 @@
 import HistoryCheckers
 import JSON
+import Randomness
 import Synchronization
 
 /// Injects faults one at a time, separated by quiet periods, and counts their outcomes.
@@ -56,7 +57,7 @@ public final class FaultSchedule: Sendable {
         }
         let begun = ContinuousClock.now
         let deadline = begun + (goal == nil ? time : .seconds(86_400))
-        var rng = SeededRNG(seed: bed.seed, stream: "faults")
+        var rng = SplitMix64(seed: bed.seed, stream: "faults")
         // Cycle through the kinds, reshuffled each round, so that even a short run covers all of them.
         var order: [any Nemesis] = []
         while goal?.shouldContinue(after: results) ?? true {

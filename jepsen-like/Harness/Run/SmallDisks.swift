@@ -2,6 +2,7 @@ import Client
 import Foundation
 import HistoryCheckers
 import JSON
+import Randomness
 import ShimState
 
 /// Runs the nodes on disks that hold 2.5 times their data, and checks that they cope.
@@ -27,7 +28,7 @@ struct SmallDisks: Sendable {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("--small-disks requires Mneme nodes that run with the disk shim")
         }
-        var rng = SeededRNG(seed: bed.seed, stream: "stock")
+        var rng = SplitMix64(seed: bed.seed, stream: "stock")
         self.mneme = mneme
         self.shims = shims
         preloadBytes = mebibytes << 20

@@ -1,6 +1,7 @@
 import Client
 import HistoryCheckers
 import JSON
+import Randomness
 import Synchronization
 
 /// The state that the clients, nemeses and monitors of one run share, including the signals that the run is ending.
@@ -59,7 +60,7 @@ public final class TestBed: Sendable {
     /// Returns all shared values of a kind, oldest first.
     public func remembered(_ kind: String) -> [JSONValue] { sharedValues.withLock { $0[kind] ?? [] } }
     /// Returns a random one of the last `among` values of a kind, or nil if there is none yet.
-    public func recent(_ kind: String, among: Int, _ rng: inout SeededRNG) -> JSONValue? {
+    public func recent(_ kind: String, among: Int, _ rng: inout SplitMix64) -> JSONValue? {
         sharedValues.withLock { made in
             let all = made[kind] ?? []
             return all.isEmpty

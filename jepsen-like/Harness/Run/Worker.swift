@@ -1,6 +1,7 @@
 import Client
 import HistoryCheckers
 import JSON
+import Randomness
 
 /// One client. It performs one operation at a time, and records each invocation and completion in the history.
 ///
@@ -13,7 +14,7 @@ public struct Worker: Sendable {
     /// The index of the node that this client uses. A roaming client picks a random node for each operation instead.
     public private(set) var home: Int
     public private(set) var roams: Bool
-    public var rng: SeededRNG
+    public var rng: SplitMix64
     private let workerCount: Int
     private var connections: [Int: NodeConnection] = [:]
 
@@ -27,7 +28,7 @@ public struct Worker: Sendable {
         process = bed.sabotage == .sharedProcess ? 0 : number
         workerCount = count
         home = number % bed.database.initialMemberCount
-        rng = SeededRNG(seed: bed.seed, stream: "worker \(number)")
+        rng = SplitMix64(seed: bed.seed, stream: "worker \(number)")
     }
 
     /// Performs an operation on a node, and records its invocation and completion.

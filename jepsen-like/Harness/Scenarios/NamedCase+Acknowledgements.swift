@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 
 /// Cases S13, S14 and S14b: acknowledged writes that are on only one node, or on no disk.
 extension NamedCase {
@@ -65,7 +66,7 @@ extension NamedCase {
     @Sendable private static func powerLoss(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         guard let shims = fixture.mneme.options.shims else { throw .unprovoked("the disk shim is not loaded") }
-        var rng = SeededRNG(seed: fixture.bed.seed, stream: "power")
+        var rng = SplitMix64(seed: fixture.bed.seed, stream: "power")
         var (titles, lost): ([JSONValue], UInt64) = ([], 0)
         for round in 1...3 {
             // 1. C is cut off, so the following writes are on A and B only.

@@ -1,6 +1,7 @@
 import ClusterTools
 import Foundation
 import JSON
+import Randomness
 
 /// Cases D1 to D6: one bit flips on one of three nodes. That node must stop, and the other two must keep serving.
 extension NamedCase {
@@ -78,7 +79,7 @@ extension NamedCase {
         func salt() -> Data? { FileManager.default.contents(atPath: database + "-wal")?.dropFirst(16).prefix(8) }
         let first = salt()
         // Checkpoints are triggered by compressed bytes, so the filler is random.
-        var rng = SeededRNG(seed: 1)
+        var rng = SplitMix64(seed: 1, stream: "")
         let content = JSONValue.string((0..<3_000).map { _ in String(rng.next(), radix: 36) }.joined(separator: " "))
         try await fixture.until("A has made a checkpoint") { () async throws(CaseFailure) in
             _ = try await fixture.a.create("filler \(fixture.bed.uniqueNumber())", ["content": content])

@@ -1,6 +1,7 @@
 import Client
 import HistoryCheckers
 import JSON
+import Randomness
 
 /// Reads several records at once, and then writes several with conditions on what it read.
 ///
@@ -15,7 +16,7 @@ public struct RecordWorkload: Workload {
     private static let wholeGroup: [JSONValue] = [["op": "scan"], ["op": "list"]]
     /// Letters that LZ4 cannot compress, because they repeat only beyond its window of 64 KiB.
     private static let paddingBlock: String = {
-        var rng = SeededRNG(seed: 1, stream: "padding")
+        var rng = SplitMix64(seed: 1, stream: "padding")
         return String(decoding: (0..<80 << 10).map { _ in UInt8.random(in: 97...122, using: &rng) }, as: UTF8.self)
     }()
 
@@ -99,7 +100,7 @@ public struct RecordWorkload: Workload {
 
     /// Returns a step as the history records it and as the API takes it.
     private static func randomStep(
-        id: Int, group: String, seen: [JSONValue], _ rng: inout SeededRNG
+        id: Int, group: String, seen: [JSONValue], _ rng: inout SplitMix64
     ) -> (recorded: JSONValue, sent: JSONValue) {
         let operations = ["put", "put", "put", "put", "append", "append", "pop", "delete", "check", "delete_prefix"]
         if rng.chance(1, of: 40) { return (["op": "clear"], ["op": "delete_prefix", "prefix": [.string(group)]]) }

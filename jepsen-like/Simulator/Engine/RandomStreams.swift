@@ -36,7 +36,6 @@ extension SplitMix64 {
     public mutating func chance(perThousand: Int) -> Bool { next(below: 1_000) < perThousand }
     /// Returns a random number in `low...high`.
     public mutating func between(_ low: UInt64, _ high: UInt64) -> UInt64 { low + next() % (high - low + 1) }
-    public mutating func pick<Value>(_ values: [Value]) -> Value { values[next(below: values.count)] }
     /// Returns an exponentially distributed number with the given mean, at most 32 times the mean. It uses integer
     /// arithmetic so that every build draws the same value: the position of the first set bit is geometrically
     /// distributed, and the remaining bits interpolate linearly.
