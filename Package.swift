@@ -293,12 +293,12 @@ let tests: [Target] = [
     .testTarget(
         name: "APITests",
         dependencies: [
-            "API", "Client", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "Server", "Service", "StateMachine",
+            "API", "Client", "HTTPServer", "JSON", "MCP", "Operations", "Server", "Service", "StateMachine",
             "TestSupport", "TextFormats", "Webhooks", logging,
         ]),
     .testTarget(
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
-    .testTarget(name: "ClientTests", dependencies: ["Client", "Harness", "JSON", "TestSupport"]),
+    .testTarget(name: "ClientTests", dependencies: ["Client", "JSON", "TestSupport"]),
     .testTarget(
         name: "ClusterToolsTests", dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "TestSupport"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON"]),
@@ -325,7 +325,7 @@ let tests: [Target] = [
         dependencies: ["HTTPServer", "JSON", "Server", "TestCertificates", "TestSupport", "TLS", nioCore, nioPosix]),
     .testTarget(
         name: "HarnessTests",
-        dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", "Randomness", nioCore, nioPosix]),
+        dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", "Randomness", "TestSupport", nioCore, nioPosix]),
     .testTarget(name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON", "SimulationCheckers"]),
     .testTarget(name: "JSONTests", dependencies: ["JSON"]),
     .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
