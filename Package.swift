@@ -286,8 +286,8 @@ let tests: [Target] = [
     .testTarget(
         name: "TestSupport",
         dependencies: [
-            "API", "Client", "ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations",
-            "Posix", "Raft", "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
+            "API", "Client", "ClusterTools", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Posix", "Raft",
+            "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "GossipSimulation", "StateMachine"]),
     .testTarget(

@@ -1,8 +1,8 @@
 import Client
 import Foundation
 import HTTPServer
-import Harness
 import JSON
+import NIOPosix
 import StateMachine
 import Testing
 
@@ -11,15 +11,15 @@ import Testing
 /// Set `MNEME_RULES_PORT` to call the node on that loopback port instead, for example to run a test against another
 /// build.
 final class PolicyNode {
-    typealias Reply = RulesScenario.Reply
+    typealias Reply = (status: Int, body: JSONValue)
 
     let fixture: APIFixture
-    private let remote: NodeConnection?
+    private let remote: Endpoint?
 
     init(isLocal: Bool = false, featureLevel: UInt16 = FeatureLevel.max) throws {
         fixture = try APIFixture(featureLevel: featureLevel)
         let port = isLocal ? nil : ProcessInfo.processInfo.environment["MNEME_RULES_PORT"].flatMap { Int($0) }
-        remote = port.map { NodeConnection(Endpoint(host: "127.0.0.1", port: $0)) }
+        remote = port.map { Endpoint(host: "127.0.0.1", port: $0) }
     }
 
     init(_ fixture: APIFixture) {
@@ -29,7 +29,10 @@ final class PolicyNode {
 
     func send(_ request: ClientRequest) async throws -> Reply {
         if let remote {
-            let response = try await remote.send(request, within: .seconds(30))
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            let connection = try await HTTPConnection.connect(to: remote, on: loop, limits: .init()).get()
+            defer { connection.close() }
+            let response = try await connection.exchange(request.encoded(for: remote), timeout: .seconds(30)).get()
             // A real node batches touches briefly, and there is no signal for when they have been applied.
             if request.target.contains("recall") { try await Task.sleep(for: .milliseconds(500)) }
             return (response.status, try JSONValue.parse(response.bodyBytes))
