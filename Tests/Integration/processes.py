@@ -152,6 +152,7 @@ class Node(Process):
         self.endpoint = f"127.0.0.1:{self.port}"
 
     def call(self, method: str, path: str, body: object = None) -> Any:
+        assert self.child.poll() is None, f"the node has stopped:\n{self.log()}"
         status, text = request(self.port, method, path, body)
         assert status < 300, (status, text)
         return json.loads(text)
