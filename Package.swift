@@ -358,7 +358,7 @@ let tests: [Target] = [
         dependencies: [
             "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "MnemeHTTPClient",
             "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Server", "Service", "StateMachine", "TestSupport",
-            logging,
+            "Version", logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
     .testTarget(
