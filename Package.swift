@@ -30,6 +30,7 @@ let support: [Target] = [
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
     .target(name: "Version", path: "Sources/Support/Version"),
     .target(name: "Randomness", path: "Sources/Support/Randomness"),
+    .target(name: "Retry", path: "Sources/Support/Retry"),
     .target(name: "JSON", path: "Sources/Support/JSON"),
     .target(name: "TextFormats", path: "Sources/Support/TextFormats"),
     .target(name: "Posix", path: "Sources/Support/Posix"),
@@ -118,7 +119,8 @@ let server: [Target] = [
     .target(
         name: "API",
         dependencies: [
-            "APICodec", "BackupFormat", "HTTPServer", "JSON", "MCP", "Operations", "Version", "WebConsole", logging,
+            "APICodec", "BackupFormat", "HTTPServer", "JSON", "MCP", "Operations", "TextFormats", "Version",
+            "WebConsole", logging,
         ],
         path: "Sources/Server/API"),
     .target(name: "CConsolePage", path: "Sources/Server/Console/CConsolePage", exclude: ["page"]),
@@ -127,14 +129,15 @@ let server: [Target] = [
     .target(
         name: "Federation",
         dependencies: [
-            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Service", "StateMachine", "TextFormats",
-            "TLS", logging, nioCore,
+            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Retry", "Service", "StateMachine",
+            "TextFormats", "TLS", logging, nioCore,
         ], path: "Sources/Server/Federation"),
     .target(name: "Fleet", dependencies: ["MnemeHTTPClient", "Operations", nioCore], path: "Sources/Server/Fleet"),
     .target(
         name: "Webhooks",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Service", "StateMachine", "TLS", logging, nioCore, nioPosix,
+            "JSON", "MnemeHTTPClient", "Operations", "Retry", "Service", "StateMachine", "TLS", logging, nioCore,
+            nioPosix,
         ], path: "Sources/Server/Webhooks"),
     .target(
         name: "Server",

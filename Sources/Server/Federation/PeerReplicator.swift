@@ -1,4 +1,5 @@
 import Logging
+import Retry
 import Service
 import StateMachine
 

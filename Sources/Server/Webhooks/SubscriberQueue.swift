@@ -1,3 +1,4 @@
+import Retry
 import Service
 import StateMachine
 

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// A latency histogram with the bucket boundaries that all of a node's histograms share.
 public struct DurationHistogram: Sendable {
     /// The upper bounds of the buckets, ranging from an in-memory read to the write timeout.

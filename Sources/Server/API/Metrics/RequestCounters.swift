@@ -1,5 +1,6 @@
 import HTTPServer
 import Synchronization
+import TextFormats
 
 /// Request counts, status classes and latencies for each route.
 ///

@@ -1,5 +1,5 @@
-import API
 import Foundation
+import TextFormats
 
 /// The `process_` metrics, under the names that the official Prometheus client libraries use.
 ///
