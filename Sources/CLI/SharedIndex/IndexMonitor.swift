@@ -107,8 +107,7 @@ package final class IndexMonitor: Sendable {
             ("vectors_written_total", "Memories whose vectors this instance wrote.", state.vectors),
             ("errors_total", "Attempts that failed and were retried.", state.errors),
         ]
-        let label = state.name.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n")
-        return (label, values)
+        return (state.name, values)
     }
 }
 
@@ -133,10 +132,13 @@ package final class IndexMonitors: Sendable {
     /// The metrics in Prometheus's text format.
     package var metrics: String {
         let sources = all.map(\.metrics)
-        return sources[0].values.enumerated().map { position, metric in
-            let name = "mneme_index_" + metric.name
-            return "# HELP \(name) \(metric.help)\n# TYPE \(name) \(name.hasSuffix("_total") ? "counter" : "gauge")\n"
-                + sources.map { "\(name){source=\"\($0.label)\"} \($0.values[position].value)\n" }.joined()
-        }.joined()
+        var text = PrometheusText(prefix: "mneme_index_")
+        for (position, metric) in sources[0].values.enumerated() {
+            text.family(metric.name, metric.name.hasSuffix("_total") ? .counter : .gauge, metric.help)
+            for (label, values) in sources {
+                text.sample(metric.name, labels: [("source", label)], text: values[position].value.description)
+            }
+        }
+        return text.string
     }
 }

@@ -9,9 +9,7 @@ enum CompatibleMetrics {
     static func write(counts: (memories: Int, subscriptions: Int)?, _ status: NodeStatus, to text: inout PrometheusText)
     {
         func metric(_ name: String, _ kind: PrometheusText.Kind, _ help: String, _ value: Int?) {
-            guard let value else { return }
-            text.family("ai_memory_" + name, kind, help)
-            text.sample("ai_memory_" + name, value)
+            if let value { text.metric("ai_memory_" + name, kind, help, value) }
         }
         let webhooks = status.webhookAttempts
         metric("contradiction_detected_total", .counter, "Contradictions confirmed.", 0)

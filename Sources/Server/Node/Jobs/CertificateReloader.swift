@@ -6,6 +6,7 @@ import RaftTCP
 import Service
 import Synchronization
 import TLS
+import TextFormats
 
 /// Reloads a node's TLS files when they change, and reports their state in the log, the status and the metrics.
 final class CertificateReloader: Sendable {
@@ -163,30 +164,25 @@ final class CertificateReloader: Sendable {
 
     func metricsText(_ transport: TCPTransport) async -> String {
         guard let report = await report(transport) else { return "" }
-        var text = ""
-        func family(_ name: String, _ kind: String, _ help: String, _ samples: [(use: String?, value: Int64)]) {
-            text += "# HELP mneme_tls_\(name) \(help)\n# TYPE mneme_tls_\(name) \(kind)\n"
-            for (use, value) in samples {
-                let label = use.map { ",use=\"\($0)\"" } ?? ""
-                text += "mneme_tls_\(name){node=\"\(transport.nodeID.rawValue)\"\(label)} \(value)\n"
-            }
+        var text = PrometheusText(prefix: "mneme_tls_", labels: [("node", "\(transport.nodeID.rawValue)")])
+        func gauge(_ name: String, _ help: String, _ samples: [(use: String, value: Int64)]) {
+            text.family(name, .gauge, help)
+            for (use, value) in samples { text.sample(name, labels: [("use", use)], value) }
         }
-        family(
-            "certificate_expiry_days", "gauge",
-            "Whole days until the certificate in use, or its CA certificate, expires.",
+        gauge(
+            "certificate_expiry_days", "Whole days until the certificate in use, or its CA certificate, expires.",
             report.certificates.map { ($0.use, $0.daysLeft) })
-        family(
-            "certificate_expiry_timestamp_seconds", "gauge",
+        gauge(
+            "certificate_expiry_timestamp_seconds",
             "Unix time at which the certificate in use, or its CA certificate, expires.",
             inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value.firstToExpire.notAfter) })
-        family(
-            "files_refused", "gauge", "1 while changed TLS files are invalid and the previous ones remain in use.",
+        gauge(
+            "files_refused", "1 while changed TLS files are invalid and the previous ones remain in use.",
             watched.map { ($0.use, $0.files.problem == nil ? 0 : 1) })
-        family("plain_nodes", "gauge", "Peers connected without TLS.", [(nil, Int64(report.plainNodes.count))])
-        let requests = plain.withLock { $0.requests }
-        family(
-            "plain_requests_total", "counter", "Requests without TLS accepted because of --allow-plain.",
-            [(nil, requests)])
-        return text
+        text.metric("plain_nodes", .gauge, "Peers connected without TLS.", report.plainNodes.count)
+        text.metric(
+            "plain_requests_total", .counter, "Requests without TLS accepted because of --allow-plain.",
+            plain.withLock { $0.requests })
+        return text.string
     }
 }

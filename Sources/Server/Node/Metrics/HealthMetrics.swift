@@ -50,33 +50,29 @@ enum HealthMetrics {
         text.samples("mneme_raft_log_sync_seconds", labels: node, logSyncs)
         gauge("raft_voters", "Number of voting members.", Double(status.members.count { $0.role == .voter }))
         ProcessMetrics.write(to: &text)
-        return String(decoding: text.bytes, as: UTF8.self)
+        return text.string
     }
 
     /// How far back retries and the readers of the change stream can reach.
     static func text(
         _ oldest: OldestRetained?, _ evictions: Evictions, nowNanoseconds now: Int64, nodeID: UInt64
     ) -> String {
-        var text = PrometheusText()
-        func metric(_ name: String, _ kind: PrometheusText.Kind, _ help: String, _ value: Int64?) {
-            text.family("mneme_" + name, kind, help)
-            if let value { text.sample("mneme_" + name, labels: [("node", "\(nodeID)")], value) }
-        }
+        var text = PrometheusText(prefix: "mneme_", labels: [("node", "\(nodeID)")])
         func age(_ time: Int64?) -> Int64 { time.map { max(0, now / 1_000_000_000 - $0 / 1_000_000_000) } ?? 0 }
-        metric(
+        text.metric(
             "changes_evicted_total", .counter, "Changes that left the stream because it was full.", evictions.changes)
-        metric(
+        text.metric(
             "changes_oldest_age_seconds", .gauge, "Age of the oldest change in the stream.",
             oldest.map { age($0.changeNanoseconds) })
-        metric(
+        text.metric(
             "outcomes_evicted_age_seconds", .gauge, "Age of the outcome that was last evicted, at that time.",
             evictions.lastOutcomeAgeSeconds)
-        metric(
+        text.metric(
             "outcomes_evicted_total", .counter, "Outcomes of idempotent writes evicted before their expiry.",
             evictions.outcomes)
-        metric(
+        text.metric(
             "outcomes_oldest_age_seconds", .gauge, "Age of the oldest outcome of an idempotent write.",
             oldest.map { age($0.outcomeNanoseconds) })
-        return String(decoding: text.bytes, as: UTF8.self)
+        return text.string
     }
 }

@@ -15,9 +15,7 @@ enum ProcessMetrics {
 
     static func write(to text: inout PrometheusText) {
         func add(_ name: String, _ kind: PrometheusText.Kind, _ help: String, _ value: Double?) {
-            guard let value else { return }
-            text.family("process_" + name, kind, help)
-            text.sample("process_" + name, value)
+            if let value { text.metric("process_" + name, kind, help, value) }
         }
         var used = timespec()
         clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used)

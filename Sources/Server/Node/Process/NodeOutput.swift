@@ -1,5 +1,6 @@
 import Foundation
 import Logging
+import TextFormats
 
 /// A node's standard output and standard error. Writing to them never blocks the node.
 public enum NodeOutput {
@@ -25,11 +26,10 @@ public enum NodeOutput {
     }
 
     static func metricsText(nodeID: UInt64) -> String {
-        """
-        # HELP mneme_log_lines_dropped_total Log lines dropped because standard error was blocked or failed.
-        # TYPE mneme_log_lines_dropped_total counter
-        mneme_log_lines_dropped_total{node="\(nodeID)"} \(log.droppedLines)
-
-        """
+        var text = PrometheusText(prefix: "mneme_log_", labels: [("node", "\(nodeID)")])
+        text.metric(
+            "lines_dropped_total", .counter, "Log lines dropped because standard error was blocked or failed.",
+            log.droppedLines)
+        return text.string
     }
 }

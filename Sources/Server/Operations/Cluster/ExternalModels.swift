@@ -130,18 +130,12 @@ extension MemoryOperations {
             refused += count ?? 0
         }
         let isDown = health.contains { $0.problem != nil }
-        let metrics: [(name: String, kind: String, help: String, value: Int)] = [
-            ("endpoint_down", "gauge", "1 while this node cannot use its embedding endpoint.", isDown ? 1 : 0),
-            (
-                "failures_total", "counter", "Requests to the endpoint that failed.",
-                health.reduce(0) { $0 + $1.failures }
-            ),
-            ("refused_texts", "gauge", "Memories and records whose texts the endpoint refused.", refused),
-            ("requests_total", "counter", "Requests to the endpoint.", health.reduce(0) { $0 + $1.requests }),
-        ]
-        return metrics.map { name, kind, help, value in
-            let name = "mneme_embedding_" + name
-            return "# HELP \(name) \(help)\n# TYPE \(name) \(kind)\n\(name){node=\"\(status.nodeID)\"} \(value)\n"
-        }.joined()
+        var text = PrometheusText(prefix: "mneme_embedding_", labels: [("node", "\(status.nodeID)")])
+        text.metric("endpoint_down", .gauge, "1 while this node cannot use its embedding endpoint.", isDown ? 1 : 0)
+        text.metric(
+            "failures_total", .counter, "Requests to the endpoint that failed.", health.reduce(0) { $0 + $1.failures })
+        text.metric("refused_texts", .gauge, "Memories and records whose texts the endpoint refused.", refused)
+        text.metric("requests_total", .counter, "Requests to the endpoint.", health.reduce(0) { $0 + $1.requests })
+        return text.string
     }
 }

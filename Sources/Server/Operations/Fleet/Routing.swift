@@ -29,14 +29,17 @@ final class FleetRouter: Sendable {
     var metricsText: String {
         let rows = counts.withLock { $0 }.sorted { $0.key < $1.key }
         if rows.isEmpty { return "" }
-        let (total, seconds) = ("mneme_fleet_forwarded_total", "mneme_fleet_forwarded_seconds_total")
-        var lines = ["# HELP \(seconds) Time spent waiting for other shards.", "# TYPE \(seconds) counter"]
-        lines += rows.map { "\(seconds){shard=\"\($0.key)\"} \($0.value.time / .seconds(1))" }
-        lines += ["# HELP \(total) Requests forwarded to other shards, by result.", "# TYPE \(total) counter"]
+        var text = PrometheusText(prefix: "mneme_fleet_forwarded_")
+        text.family("seconds_total", .counter, "Time spent waiting for other shards.")
+        for (shard, row) in rows { text.sample("seconds_total", labels: [("shard", shard)], row.time / .seconds(1)) }
+        text.family("total", .counter, "Requests forwarded to other shards, by result.")
         for (shard, row) in rows {
-            lines += Result.allCases.map { "\(total){shard=\"\(shard)\",result=\"\($0)\"} \(row.byResult[$0] ?? 0)" }
+            for result in Result.allCases {
+                text.sample(
+                    "total", labels: [("shard", shard), ("result", result.rawValue)], row.byResult[result] ?? 0)
+            }
         }
-        return lines.joined(separator: "\n") + "\n"
+        return text.string
     }
 }
 
