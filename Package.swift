@@ -108,8 +108,8 @@ let server: [Target] = [
     .target(
         name: "Operations",
         dependencies: [
-            "BackupFormat", "Embedding", "Gossip", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Service", "StateMachine",
-            "TextFormats", logging, nioCore, nioPosix,
+            "BackupFormat", "Embedding", "Gossip", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Retry", "Service",
+            "StateMachine", "TextFormats", logging, nioCore, nioPosix,
         ],
         path: "Sources/Server/Operations"),
     .target(name: "APICodec", dependencies: ["HTTPServer", "JSON", "Operations"], path: "Sources/Server/APICodec"),
@@ -169,7 +169,7 @@ let commandLine: [Target] = [
         name: "MCPRelay",
         dependencies: [
             "Client", "ClusterTools", "Import", "JSON", "MCP", "MnemeCrypto", "MnemeHTTPClient", "Operations",
-            "PersonalNode", "Posix", "TextFormats", nioPosix,
+            "PersonalNode", "Posix", "Retry", "TextFormats", nioPosix,
         ], path: "Sources/CLI/MCPRelay"),
     .target(
         name: "LegacyCLI",
@@ -347,7 +347,7 @@ let tests: [Target] = [
         dependencies: [
             "ClusterTools", "Embedding", "ModelHub", "Posix", "RaftCore", "StateMachine", "TestSupport", "TextFormats",
         ]),
-    .testTarget(name: "OperationsTests", dependencies: ["Operations", "StateMachine"]),
+    .testTarget(name: "OperationsTests", dependencies: ["Operations", "Retry", "StateMachine"]),
     .testTarget(name: "PersonalNodeTests", dependencies: ["Client", "HTTPServer", "PersonalNode", "TestSupport"]),
     .testTarget(name: "RaftCoreTests", dependencies: ["InvariantCheckers", "RaftCore"], exclude: ["Dialogues"]),
     .testTarget(

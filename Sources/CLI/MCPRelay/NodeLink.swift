@@ -5,6 +5,7 @@ import MCP
 import NIOPosix
 import PersonalNode
 import Posix
+import Retry
 
 /// Where the relay sends its calls: to a cluster's endpoints, or to the personal node that starts on demand for this
 /// user.
@@ -120,7 +121,8 @@ actor NodeLink {
             connections.count == 1 ? limit : min(Self.firstAttemptTimeout, (deadline - start) / connections.count)
         var failures = [Int: Failure]()
         var isInDoubt = false
-        var pause = Duration.milliseconds(10)
+        var backoff = Backoff(milliseconds: 10...200)
+        var pause = backoff.next()
         repeat {
             if case .personal(let node) = destination, !isReached {
                 do { try await node.ensureRunning(until: deadline) } catch {
@@ -140,7 +142,7 @@ actor NodeLink {
             if case .cluster = destination, !keepsWaiting, !failures.values.contains(where: \.isListening) { break }
             do { try await Task.sleep(for: pause) } catch { break }
             attemptTimeout = min(attemptTimeout * 2, limit)
-            pause = min(pause * 2, .milliseconds(200))
+            pause = backoff.next()
         } while .now + pause < deadline
         let reasons = failures.sorted { $0.key < $1.key }.map { "\(destination.endpoints[$0.key]): \($0.value.reason)" }
         throw Failure(reason: reasons.joined(separator: "; "), mayHaveTakenEffect: isInDoubt)

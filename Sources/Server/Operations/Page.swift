@@ -1,6 +1,8 @@
 // Query results from one snapshot of the store. Small results are loaded into memory. Large ones are streamed to the
 // client in chunks, from a snapshot that is pinned: its read transaction stays open until the last chunk.
 
+import Retry
+
 /// The rows of a result, either loaded into memory or still to be read from a pinned snapshot.
 public enum Rows<Row: SizedRow>: Sendable {
     case loaded([Row])
@@ -66,13 +68,13 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Value> {
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
         let refusal = OperationError(.service(.overloaded(reason: "too many large responses are in progress")))
-        var pause = Duration.milliseconds(100)
+        var backoff = Backoff(milliseconds: 100...600)
         while true {
             let found = try await query(name, caller, isSmall: limit <= PageLimits.smallRowsMax, body)
             if let value = found.value { return found.with(value) }
+            let pause = backoff.next()
             guard ContinuousClock.now + pause < deadline else { throw refusal }
             do { try await Task.sleep(for: pause) } catch { throw refusal }
-            pause = min(pause * 2, .milliseconds(600))
         }
     }
 

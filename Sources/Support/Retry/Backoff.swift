@@ -2,11 +2,18 @@
 package struct Backoff: Sendable {
     private let milliseconds: ClosedRange<UInt64>
     private let retryAfterSecondsMax: Int64
+    private var steps = 0
 
     /// - Parameter milliseconds: The delay starts at the lower bound, and doubles with each failure up to the upper.
     package init(milliseconds: ClosedRange<UInt64>, retryAfterSecondsMax: Int64 = 0) {
         self.milliseconds = milliseconds
         self.retryAfterSecondsMax = retryAfterSecondsMax
+    }
+
+    /// Returns the next delay of a retry loop, starting with the shortest.
+    package mutating func next() -> Duration {
+        defer { steps += 1 }
+        return .nanoseconds(nanoseconds(afterFailures: steps))
     }
 
     /// Returns the delay after a number of consecutive failures.

@@ -1,4 +1,5 @@
 import Logging
+import Retry
 import Synchronization
 
 /// Embeds texts with an external model, and keeps track of whether its endpoint works.
@@ -42,14 +43,14 @@ public final class ExternalEmbedder: Sendable {
         /// The end of the pause that the endpoint asked for.
         var quietUntil = ContinuousClock.now
         var failedAt = ContinuousClock.now
-        var retryPause = ExternalEmbedder.retryPauses.lowerBound
+        var backoff = ExternalEmbedder.backoff
         var batchSize = 16
         var batchSizeMax: Int
     }
 
     /// The same model on other hardware or with other rounding stays above this cosine similarity.
     private static let sameModelSimilarity: Float = 0.98
-    private static let retryPauses = Duration.milliseconds(250)...Duration.seconds(5)
+    private static let backoff = Backoff(milliseconds: 250...5_000)
     /// Queries wait behind a batch in the endpoint's server, so batches are sized to take about this long.
     private static let batchTimes = Duration.milliseconds(400)...Duration.milliseconds(800)
     /// A token is at least one byte, and OpenAI accepts 300,000 tokens in a request.
@@ -322,13 +323,10 @@ public final class ExternalEmbedder: Sendable {
             let now = ContinuousClock.now
             if let pause = failure.pause { state.quietUntil = max(state.quietUntil, now + pause) }
             // A check can succeed while batches keep failing, so only a long time without failures ends the backoff.
-            if now > state.failedAt + Self.retryPauses.upperBound * 2 { state.retryPause = Self.retryPauses.lowerBound }
+            if now > state.failedAt + .seconds(10) { state.backoff = Self.backoff }
             state.failedAt = now
             // Requests that fail together count as one failure.
-            if state.failure == nil || now >= state.nextCheck {
-                state.nextCheck = now + state.retryPause
-                state.retryPause = min(state.retryPause * 2, Self.retryPauses.upperBound)
-            }
+            if state.failure == nil || now >= state.nextCheck { state.nextCheck = now + state.backoff.next() }
             state.health.problem = problem
             return exchange(&state.failure, with: failure)?.kind != failure.kind
         }

@@ -3,6 +3,7 @@
 // Each shard reads its part from one linearizable snapshot, and only if its epoch in that snapshot is the one in the
 // asking node's map. The parts of one answer therefore divide the namespaces as that map does, even during a move.
 
+import Retry
 import Synchronization
 
 /// One shard's reply to a gathered read.
@@ -82,7 +83,7 @@ extension MemoryOperations {
         try caller.authorize(.read)
         let wait = caller.milliseconds(atMost: min(options.readTimeoutMilliseconds, caller.waitMillisecondsMax))
         let deadline = ContinuousClock.now + .milliseconds(wait)
-        var pause = Duration.milliseconds(5)
+        var backoff = Backoff(milliseconds: 5...200)
         var isFirstRound = true
         while true {
             guard let map = fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
@@ -108,12 +109,12 @@ extension MemoryOperations {
             if missing.isEmpty { return parts }
             // A shard that was asked by an outdated map may no longer be needed, even if it has used up the time.
             let hasNewerMap = fleetMap()?.version != map.version
+            let pause = backoff.next()
             let hasTime = ContinuousClock.now + pause < deadline || (hasNewerMap && isFirstRound)
             isFirstRound = false
             if isMoving || hasNewerMap, hasTime, !Task.isCancelled {
                 // A cancelled task only skips the pause.
                 if !hasNewerMap { try? await Task.sleep(for: pause) }
-                pause = min(pause * 2, .milliseconds(200))
                 continue
             }
             let needed = missing.filter { !caller.canDoWithout($0.shard, required) }

@@ -1,5 +1,6 @@
 // Serving a client's request in a fleet: here, on its owner, or after a wait for a move.
 
+import Retry
 import Synchronization
 
 /// What a node keeps in memory to route requests.
@@ -57,9 +58,6 @@ private struct Misdirection: Codable {
 }
 
 extension MemoryOperations {
-    private static let firstPause = Duration.milliseconds(5)
-    private static let pauseMax = Duration.milliseconds(200)
-
     /// Runs a request on this node, and forwards it if its operation finds that another shard must serve it.
     /// - Parameters:
     ///   - isRead: Whether running the request twice is harmless.
@@ -69,7 +67,7 @@ extension MemoryOperations {
         _ caller: Caller, isRead: Bool, request: () -> ShardRequest, here: (Caller) async throws -> Value
     ) async throws -> Routed<Value> {
         let deadline = ContinuousClock.now + .milliseconds(stepMilliseconds(caller))
-        var pause = Self.firstPause
+        var backoff = Backoff(milliseconds: 5...200)
         while true {
             let version = fleetMap()?.version
             var attempt = caller
@@ -86,8 +84,7 @@ extension MemoryOperations {
             guard ContinuousClock.now < deadline, caller.client?.hasLeft != true, caller.client?.isEnding != true
             else { throw OperationError(.moving) }
             guard fleetMap()?.version == version else { continue }
-            do { try await Task.sleep(for: pause) } catch { throw OperationError(.moving) }
-            pause = min(pause * 2, Self.pauseMax)
+            do { try await Task.sleep(for: backoff.next()) } catch { throw OperationError(.moving) }
         }
     }
 
