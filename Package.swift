@@ -184,7 +184,7 @@ let commandLine: [Target] = [
         ],
         path: "Sources/CLI/Doctor"),
     .target(
-        name: "Drills", dependencies: ["Client", "ClusterTools", "JSON", "Posix", nioCore, nioPosix],
+        name: "Drills", dependencies: ["Client", "ClusterTools", "JSON", "Posix", "Randomness", nioCore, nioPosix],
         path: "Sources/CLI/Drills"),
     .target(name: "Benchmarks", dependencies: ["RaftCore", "StateMachine"], path: "Sources/CLI/Benchmarks"),
     .executableTarget(
@@ -237,7 +237,8 @@ let faultInjection: [Target] = [
     .target(
         name: "Fuzzers",
         dependencies: [
-            "API", "HTTPServer", "JSON", "Operations", "Raft", "Service", "StateMachine", "StoreSimulation",
+            "API", "HTTPServer", "JSON", "Operations", "Raft", "Randomness", "Service", "StateMachine",
+            "StoreSimulation",
         ], path: "jepsen-like/Fuzzers"),
     .target(name: "LegacyPeer", dependencies: ["JSON", nioCore, nioHTTP, nioPosix], path: "jepsen-like/LegacyPeer"),
     .target(name: "Report", dependencies: ["HistoryCheckers", "JSON"], path: "jepsen-like/Report"),
@@ -277,7 +278,7 @@ let faultInjection: [Target] = [
 /// The recall evaluation and the vector index benchmark.
 let benchmarks: [Target] = [
     .executableTarget(
-        name: "mneme-eval", dependencies: ["Client", "ClusterTools", "JSON", "Posix", argumentParser],
+        name: "mneme-eval", dependencies: ["Client", "ClusterTools", "JSON", "Posix", "Randomness", argumentParser],
         path: "bench/eval", exclude: ["texts"]),
     .executableTarget(name: "ann-bench", dependencies: ["Embedding", "VectorIndex"], path: "bench/ann/ann-bench"),
 ]
@@ -290,7 +291,7 @@ let tests: [Target] = [
         name: "TestSupport",
         dependencies: [
             "API", "Client", "ClusterTools", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Posix", "Raft",
-            "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
+            "Randomness", "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "GossipSimulation", "StateMachine"]),
     .testTarget(
@@ -313,7 +314,7 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "Client", "ClusterTools", "CSQLite", "Drills", "Harness", "Import", "JSON", "LegacyCLI", "LegacyPeer",
-            "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "ShimState", "TestCertificates",
+            "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "Randomness", "ShimState", "TestCertificates",
         ]),
     .testTarget(
         name: "FederationTests",
@@ -329,8 +330,9 @@ let tests: [Target] = [
     .testTarget(
         name: "HarnessTests",
         dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", "Randomness", "TestSupport", nioCore, nioPosix]),
-    .testTarget(name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON", "SimulationCheckers"]),
-    .testTarget(name: "JSONTests", dependencies: ["JSON"]),
+    .testTarget(
+        name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON", "Randomness", "SimulationCheckers"]),
+    .testTarget(name: "JSONTests", dependencies: ["JSON", "Randomness"]),
     .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
     .testTarget(name: "LegacySyncTests", dependencies: ["LegacySync"]),
     .testTarget(
@@ -360,8 +362,8 @@ let tests: [Target] = [
         name: "ServerTests",
         dependencies: [
             "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "MnemeHTTPClient",
-            "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Server", "Service", "StateMachine", "TestSupport",
-            "Version", logging,
+            "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Randomness", "Server", "Service", "StateMachine",
+            "TestSupport", "Version", logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
     .testTarget(
@@ -379,7 +381,7 @@ let tests: [Target] = [
         name: "TLSTests",
         dependencies: ["COpenSSL", "RaftCore", "TestCertificates", "TLS", nioCore, nioEmbedded, nioPosix]),
     .testTarget(name: "TextFormatsTests", dependencies: ["RaftCore", "TextFormats"]),
-    .testTarget(name: "VectorIndexTests", dependencies: ["CChecksum", "CVectorKernels", "VectorIndex"]),
+    .testTarget(name: "VectorIndexTests", dependencies: ["CChecksum", "CVectorKernels", "Randomness", "VectorIndex"]),
     .testTarget(
         name: "WebhooksTests",
         dependencies: [

@@ -1,10 +1,10 @@
 import Foundation
 import JSON
 import Posix
+import Randomness
 import TestCertificates
 import Testing
 
-@testable import Drills
 @testable import LegacyCLI
 
 /// Tests how `mine` reads each format. `Tests/Integration/CommandLine/mine.sh` tests what it stores.
@@ -32,7 +32,7 @@ struct MineTests {
         }
     }
 
-    private static func text(_ random: inout SeededGenerator, fragments: Int) -> String {
+    private static func text(_ random: inout SplitMix64, fragments: Int) -> String {
         let all = ["a", "word ", "\n", "\n\n", "\n# ", "é", "😀", "\"", "\\", "{", "}", "[", "]", ",", "\\ud83d"]
         return "x" + (0..<fragments).map { _ in all[Int.random(in: all.indices, using: &random)] }.joined() + "x"
     }
@@ -45,7 +45,7 @@ struct MineTests {
 
     @Test(arguments: 0..<10 as Range<UInt64>)
     func `records are the same in every layout and chunk size, and a cut array is an error`(seed: UInt64) throws {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         let values: [JSONValue] = (0..<5).map { _ in ["a": [.string(Self.text(&random, fragments: 20)), ["b": 1]]] }
         let array = JSONValue.array(values)
         let layouts = [array.text, "\u{FEFF}" + array.pretty, values.map(\.text).joined(separator: "\r\n\n")]
@@ -69,7 +69,7 @@ struct MineTests {
 
     @Test(arguments: 0..<5 as Range<UInt64>)
     func `parts hold every message, and growth changes only the last part`(seed: UInt64) {
-        var random = SeededGenerator(seed: seed)
+        var random = SplitMix64(seed: seed)
         var (conversation, whole, earlier) = (Conversation(.claude), "", [String]())
         for fragments in [3, 900, 12_000, 2_000, 1, 2_500].shuffled(using: &random) {
             let text = Self.text(&random, fragments: fragments)
@@ -87,7 +87,7 @@ struct MineTests {
     @Test(arguments: [[], ["-0"], ["-fz"]])
     func `an archive is read exactly, and a changed byte never gives other content`(options: [String]) async throws {
         let directory = try TemporaryDirectory(prefix: "mine")
-        var random = SeededGenerator(seed: 1)
+        var random = SplitMix64(seed: 1)
         let content = Array(
             String(repeating: Self.text(&random, fragments: 30), count: options == ["-0"] ? 1 : 2_000).utf8)
         try Data(content).write(to: URL(fileURLWithPath: directory.path + "/a.json"))

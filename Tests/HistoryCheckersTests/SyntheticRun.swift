@@ -1,18 +1,13 @@
 import HistoryCheckers
 import JSON
+import Randomness
 
 /// A seeded random number generator, so that every test run generates the same histories.
 struct HistoryRandom: RandomNumberGenerator {
-    private var state: UInt64
-    init(seed: UInt64) { state = seed &* 0x9e37_79b9_7f4a_7c15 &+ 0x1234_5678 }
+    private var base: SplitMix64
+    init(seed: UInt64) { base = SplitMix64(seed: seed &* 0x9e37_79b9_7f4a_7c15 &+ 0x1234_5678) }
 
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
+    mutating func next() -> UInt64 { base.next() }
     mutating func below(_ limit: Int) -> Int { Int(next() >> 33) % limit }
     mutating func happens(perThousand: Int) -> Bool { below(1_000) < perThousand }
 }

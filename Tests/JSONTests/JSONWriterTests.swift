@@ -1,4 +1,5 @@
 import JSON
+import Randomness
 import Testing
 
 /// The canonical encoding, and round trips of arbitrary values.
@@ -53,7 +54,7 @@ struct JSONWriterTests {
 
     @Test("random values round-trip", arguments: 1...40)
     func roundTrip(_ seed: UInt64) throws {
-        var random = SplitMix(state: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<25 {
             let value = random.value(depth: 4)
             let text = value.text
@@ -65,7 +66,7 @@ struct JSONWriterTests {
 
     @Test("corrupted input never traps, and any that parses re-encodes canonically", arguments: 1...40)
     func fuzz(_ seed: UInt64) throws {
-        var random = SplitMix(state: seed &* 7919)
+        var random = SplitMix64(seed: seed &* 7919)
         for _ in 0..<40 {
             var bytes = random.value(depth: 3).encoded()
             for _ in 0...Int(random.next() % 4) { random.corrupt(&bytes) }
@@ -81,17 +82,7 @@ struct JSONWriterTests {
     }
 }
 
-/// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (2014).
-struct SplitMix {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
-
+extension SplitMix64 {
     mutating func text() -> String {
         let alphabet = ["a", "B", "\"", "\\", "/", "\n", "\u{1}", "é", "日", "😀", " ", "0", "\u{7f}", "e\u{301}"]
         return (0..<(next() % 8)).map { _ in alphabet[Int(next() % UInt64(alphabet.count))] }.joined()

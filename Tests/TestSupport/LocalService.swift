@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import Randomness
 import StateMachine
 import Synchronization
 import Testing
@@ -267,20 +268,11 @@ struct APIFixture {
 }
 
 final class SeededRandom: Sendable {
-    private let state: Mutex<UInt64>
+    private let base: Mutex<SplitMix64>
 
-    init(seed: UInt64 = 42) { state = Mutex(seed) }
+    init(seed: UInt64 = 42) { base = Mutex(SplitMix64(seed: seed)) }
 
-    /// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (2014).
-    func next() -> UInt64 {
-        state.withLock { state in
-            state &+= 0x9e37_79b9_7f4a_7c15
-            var mixed = state
-            mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-            mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-            return mixed ^ (mixed >> 31)
-        }
-    }
+    func next() -> UInt64 { base.withLock { $0.next() } }
 }
 
 extension APIResponse {

@@ -1,4 +1,5 @@
 import CVectorKernels
+import Randomness
 import Testing
 
 @testable import VectorIndex
@@ -6,7 +7,7 @@ import Testing
 /// Every CPU builds the same graph and computes the same scores.
 @Suite struct DeterminismTests {
     @Test func `all kernels give the same sums, in every dimension`() {
-        var random = SeededGenerator(9)
+        var random = SplitMix64(seed: 9)
         for dimension in [16, 32, 48, 64, 80, 112, 128, 144, 192, 240, 384, 400, 768, 4_096] {
             let codes = (0..<5 * dimension).map { position -> UInt8 in
                 // The first code has extreme values, whose sums would overflow narrow arithmetic.

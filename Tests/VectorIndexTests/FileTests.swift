@@ -1,5 +1,6 @@
 import CChecksum
 import Foundation
+import Randomness
 import Testing
 
 @testable import VectorIndex
@@ -83,7 +84,7 @@ import Testing
         try index.save(to: path, coveredIndex: 1)
         let whole = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
         let expected = try Self.searchResults(index)
-        var random = SeededGenerator(4)
+        var random = SplitMix64(seed: 4)
         var refused = 0
         for round in 0..<500 {
             var bytes = whole
@@ -117,7 +118,7 @@ import Testing
         let good = try VectorIndexFile.Header(
             decoding: Array(whole[..<VectorIndexFile.headerBytes]), slotsMax: 1 << 20)
         let expected = try Self.searchResults(Self.sample()).map { Set($0.map(\.key)) }
-        var chance = SeededGenerator(6)
+        var chance = SplitMix64(seed: 6)
         var opened = 0
         var found = 0
         for round in 0..<300 {

@@ -1,4 +1,5 @@
 import Foundation
+import Randomness
 import Synchronization
 import Testing
 
@@ -30,7 +31,7 @@ import Testing
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         let search: @Sendable () throws -> Void = {
-            var random = SeededGenerator(UInt64(acknowledged.load(ordering: .relaxed)))
+            var random = SplitMix64(seed: UInt64(acknowledged.load(ordering: .relaxed)))
             while !isDone.load(ordering: .acquiring) {
                 // Only even keys are searched, because only odd keys are removed.
                 let key = random.below(acknowledged.load(ordering: .acquiring)) / 2 * 2

@@ -1,3 +1,4 @@
+import Randomness
 import Testing
 
 @testable import VectorIndex
@@ -41,7 +42,7 @@ import Testing
     @Test(arguments: [0.5, 0.1, 0.01, 0.001])
     func `a filtered search returns the nearest allowed vectors and no others`(share: Double) throws {
         let index = try Self.shared.get()
-        var random = SeededGenerator(UInt64(share * 1_000))
+        var random = SplitMix64(seed: UInt64(share * 1_000))
         let passing = Set(Self.vectors.indices.filter { _ in Double(random.below(100_000)) < share * 100_000 })
         let bitmap = index.bitmap(keys: passing.map { Int64($0) })
         #expect(bitmap.count == passing.count)

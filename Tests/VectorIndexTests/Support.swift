@@ -1,23 +1,12 @@
 // Shared helpers of the vector index tests: clustered vectors, brute-force results and a temporary directory.
 
 import Foundation
+import Randomness
 import Testing
 
 @testable import VectorIndex
 
-/// SplitMix64, so that every run sees the same cases.
-struct SeededGenerator {
-    private var state: UInt64
-    init(_ seed: UInt64) { state = seed }
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
-        return mixed ^ (mixed >> 31)
-    }
-
+extension SplitMix64 {
     mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
 
     /// Returns an approximately normal value with mean 0, computed as a sum of four uniform values.
@@ -36,7 +25,7 @@ enum TestVectors {
     /// Returns vectors clustered around a few centres. They are harder to search than uniform vectors because
     /// neighbours differ little.
     static func clustered(_ count: Int, dimension: Int, clusters: Int = 40, seed: UInt64 = 1) -> [[Float]] {
-        var random = SeededGenerator(seed)
+        var random = SplitMix64(seed: seed)
         let centres = (0..<clusters).map { _ in unit((0..<dimension).map { _ in random.normal() }) }
         return (0..<count).map { _ in
             let centre = centres[random.below(clusters)]

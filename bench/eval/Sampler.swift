@@ -4,20 +4,9 @@
 // file also divides the word tables into the development and held-out splits. It must not use system randomness or
 // depend on the iteration order of hash tables.
 
-/// SplitMix64: small, fast, and good enough to shuffle words.
-struct SeededRandom: Sendable {
-    private var state: UInt64
+import Randomness
 
-    init(seed: UInt64) { state = seed }
-
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
-
+extension SplitMix64 {
     /// Returns a random integer in `range`. For the small ranges used here, the bias is below 2^-40.
     mutating func integer(_ range: ClosedRange<Int>) -> Int {
         let span = UInt64(range.upperBound - range.lowerBound) + 1
@@ -32,11 +21,11 @@ struct SeededRandom: Sendable {
 
 /// Samples from word tables, using only the entries that belong to its split.
 struct Sampler: Sendable {
-    var random: SeededRandom
+    var random: SplitMix64
     let split: WordSplit
 
     init(seed: UInt64, split: WordSplit) {
-        random = SeededRandom(seed: seed)
+        random = SplitMix64(seed: seed)
         self.split = split
     }
 

@@ -1,3 +1,5 @@
+import Randomness
+
 /// Generates adversarial inputs deterministically and checks how the system handles each.
 ///
 /// An input depends only on the seed and its number, so that a failing input can be reproduced on its own.
@@ -38,23 +40,16 @@ extension Fuzzer {
     }
 }
 
-/// A SplitMix64 generator with one stream per input (Steele, Lea, Flood: "Fast splittable pseudorandom number
-/// generators", 2014).
+/// A random number generator with one stream per input.
 public struct FuzzRandom: RandomNumberGenerator, Sendable {
-    private var state: UInt64
+    private var base: SplitMix64
 
     init(seed: UInt64, number: UInt64) {
-        state = seed &* 0xA24B_AED4_963E_E407 ^ number &* 0x9FB2_1C65_1E98_DF25
+        base = SplitMix64(seed: seed &* 0xA24B_AED4_963E_E407 ^ number &* 0x9FB2_1C65_1E98_DF25)
         _ = next()
     }
 
-    public mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
+    public mutating func next() -> UInt64 { base.next() }
 
     mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(max(1, bound))) }
     mutating func oneIn(_ count: Int) -> Bool { below(count) == 0 }

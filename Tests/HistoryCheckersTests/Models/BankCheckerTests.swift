@@ -1,5 +1,6 @@
 import HistoryCheckers
 import JSON
+import Randomness
 import Testing
 
 /// Tests that the bank checker accepts correct transfers and detects wrong balances.
@@ -10,7 +11,7 @@ struct BankCheckerTests {
         .object(JSONObject(balances.map { ($0.key, .integer(Int64($0.value))) }))
     }
 
-    private static func transfer(_ random: inout RandomClients.Generator) -> JSONValue {
+    private static func transfer(_ random: inout SplitMix64) -> JSONValue {
         let from = random.below(8)
         return [
             "from": .string("a\(from)"), "to": .string("a\((from + 1 + random.below(7)) % 8)"),
@@ -99,7 +100,7 @@ struct BankCheckerTests {
         #expect(result.validity == .unknown, "nobody looked at the end")
     }
 
-    private func unknownTransfers(_ count: Int, _ random: inout RandomClients.Generator) -> [Call] {
+    private func unknownTransfers(_ count: Int, _ random: inout SplitMix64) -> [Call] {
         (0..<count).map { number in
             Call(
                 process: number, function: "transfer", input: Self.transfer(&random), outcome: .unknown,
@@ -120,7 +121,7 @@ struct BankCheckerTests {
     }
 
     @Test func `the subset search agrees with trying every subset of indeterminate transfers`() {
-        var random = RandomClients.Generator(state: 5)
+        var random = SplitMix64(seed: 5)
         var counts = (right: 0, wrong: 0)
         for _ in 0..<300 {
             let unknown = unknownTransfers(1 + random.below(7), &random)
@@ -158,7 +159,7 @@ struct BankCheckerTests {
 
     @Test(arguments: [12, 24, 36, 48, 96, 400])
     func `histories with many indeterminate transfers are decided`(count: Int) {
-        var random = RandomClients.Generator(state: UInt64(count))
+        var random = SplitMix64(seed: UInt64(count))
         for _ in 0..<4 {
             let unknown = unknownTransfers(count, &random)
             var balances = Self.initial

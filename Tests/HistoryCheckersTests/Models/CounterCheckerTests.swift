@@ -1,5 +1,6 @@
 import HistoryCheckers
 import JSON
+import Randomness
 import Testing
 
 /// Tests that the counter checker accepts correct counters and detects reads outside their bounds.
@@ -71,7 +72,7 @@ struct CounterCheckerTests {
         var counts = (right: 0, found: 0, missed: 0)
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4, unknownPercent: 20)
-            var random = RandomClients.Generator(state: UInt64(seed))
+            var random = SplitMix64(seed: UInt64(seed))
             for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
                 if random.happens(percent: 30) { change(&calls[number], by: random.below(5) - 2) }
             }

@@ -1,5 +1,6 @@
 import HistoryCheckers
 import JSON
+import Randomness
 
 /// Simulates concurrent clients of a model system, to generate histories with known results.
 ///
@@ -7,18 +8,6 @@ import JSON
 /// indeterminate: they take effect at any later time or never, and their worker continues under a new process number.
 /// The clients do not interpret the operations.
 struct RandomClients {
-    struct Generator: RandomNumberGenerator {
-        var state: UInt64
-        /// SplitMix64.
-        mutating func next() -> UInt64 {
-            state &+= 0x9E37_79B9_7F4A_7C15
-            var mixed = (state ^ (state >> 30)) &* 0xBF58_476D_1CE4_E5B9
-            mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
-            return mixed ^ (mixed >> 31)
-        }
-        mutating func below(_ bound: Int) -> Int { Int.random(in: 0..<bound, using: &self) }
-        mutating func happens(percent: Int) -> Bool { below(100) < percent }
-    }
     struct Request {
         var function: String
         var key: String?
@@ -37,7 +26,7 @@ struct RandomClients {
         var hasHappened = false
     }
 
-    var random: Generator
+    var random: SplitMix64
     var clients = 5
     var operations = 80
     var unknownPercent = 8
@@ -46,7 +35,7 @@ struct RandomClients {
     private var now: Int64 = 0
     private var nextProcess = 0
 
-    init(seed: Int) { random = Generator(state: UInt64(seed) &* 7_919 &+ 17) }
+    init(seed: Int) { random = SplitMix64(seed: UInt64(seed) &* 7_919 &+ 17) }
 
     private mutating func record(
         _ kind: Event.Kind, _ process: Int, _ request: Request, _ value: JSONValue = .null, index: UInt64? = nil,
@@ -73,7 +62,7 @@ struct RandomClients {
     ///   - apply: executes a request on the model, or returns nil to refuse it without an error text. Some responses
     ///     are lost.
     mutating func calls(
-        last: [Request] = [], next: (inout Generator, _ process: Int) -> Request,
+        last: [Request] = [], next: (inout SplitMix64, _ process: Int) -> Request,
         apply: (Request, _ process: Int) -> Response?
     ) throws -> [Call] {
         var pending = [Pending?](repeating: nil, count: clients)
@@ -131,4 +120,9 @@ struct RandomClients {
         }
         return nil
     }
+}
+
+extension SplitMix64 {
+    mutating func below(_ bound: Int) -> Int { next(below: bound) }
+    mutating func happens(percent: Int) -> Bool { chance(percent, of: 100) }
 }

@@ -1,5 +1,6 @@
 import HistoryCheckers
 import JSON
+import Randomness
 import Testing
 
 /// Tests that the session checker accepts lagging nodes and detects each broken session guarantee.
@@ -13,7 +14,7 @@ struct SessionHistoryCheckerTests {
 
         mutating func apply(_ request: RandomClients.Request, _ process: Int) -> RandomClients.Response {
             let key = request.key ?? ""
-            var random = RandomClients.Generator(state: latest &* 31 &+ UInt64(process))
+            var random = SplitMix64(seed: latest &* 31 &+ UInt64(process))
             defer { known[process] = max(known[process] ?? 0, latest) }
             guard request.function == "read" else {
                 latest += 1

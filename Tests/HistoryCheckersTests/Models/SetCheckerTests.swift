@@ -1,5 +1,6 @@
 import HistoryCheckers
 import JSON
+import Randomness
 import Testing
 
 /// Tests that the set checker accepts correct grow-only sets and detects lost, stale and phantom elements.
@@ -147,7 +148,7 @@ struct SetCheckerTests {
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4)
             calls.removeLast(2)
-            var random = RandomClients.Generator(state: UInt64(seed))
+            var random = SplitMix64(seed: UInt64(seed))
             let added = calls.filter { $0.function == "add" && $0.outcome != .fail }.map(\.input)
             for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
                 guard random.happens(percent: 35) else { continue }

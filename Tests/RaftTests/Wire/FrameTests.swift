@@ -22,7 +22,7 @@ struct FrameTests {
 
     @Test("frames decode the same whether they arrive byte by byte, in odd chunks or all at once")
     func chopping() throws {
-        var random = WireRandom(seed: 11)
+        var random = SplitMix64(seed: 11)
         let messages = (0..<60).map { WireSamples.message(kind: $0 % WireSamples.kinds, random: &random) }
         let stream = try messages.flatMap { try MessageCodec.frame($0) }
         for size in [1, 2, 3, 7, 8, 9, 64, 1_000, stream.count] {
@@ -35,7 +35,7 @@ struct FrameTests {
 
     @Test("a frame made from a body equals the frame made from its message")
     func encodings() throws {
-        var random = WireRandom(seed: 12)
+        var random = SplitMix64(seed: 12)
         let message = WireSamples.message(kind: 4, random: &random)
         #expect(try MessageCodec.frame(message) == Frame.encode(MessageCodec.encode(message)))
     }
@@ -49,7 +49,7 @@ struct FrameTests {
 
     @Test("every flipped bit in a frame is detected")
     func bitFlips() throws {
-        var random = WireRandom(seed: 13)
+        var random = SplitMix64(seed: 13)
         for kind in 0..<WireSamples.kinds {
             let frame = try MessageCodec.frame(
                 WireSamples.message(kind: kind, payloadBytesMax: 24, random: &random))
@@ -112,7 +112,7 @@ struct FrameTests {
 
     @Test("random streams never crash the decoder")
     func randomStreams() {
-        var random = WireRandom(seed: 14)
+        var random = SplitMix64(seed: 14)
         for _ in 0..<5_000 {
             var bytes = random.bytes(Int(random.next() % 64))
             if bytes.count > 3, random.next() % 2 == 0 { bytes.replaceSubrange(1...3, with: [0, 0, 0]) }

@@ -51,7 +51,7 @@ struct HandshakeTests {
     func notAHandshake() throws {
         var wrongMagic = ControlFrame.hello(HandshakeTests.hello).encode()
         wrongMagic[3] ^= 1
-        var random = WireRandom(seed: 21)
+        var random = SplitMix64(seed: 21)
         let message = try MessageCodec.encode(WireSamples.message(kind: 4, random: &random))
         for bytes in [wrongMagic, Array("GET / HTTP/1.1\r\n".utf8), message] {
             #expect(throws: WireError.notAHandshake) { try HandshakeTests.decode(bytes) }

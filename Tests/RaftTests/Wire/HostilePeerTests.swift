@@ -59,7 +59,7 @@ struct HostilePeerTests {
         let listener = try await scripted.listen()
         let node = try await WireNode(1, peers: [2: try #require(listener.localAddress?.port)], options: options)
         try await node.event(.connected(NodeID(2)))
-        let payload = WireRandom.pattern(64 << 10)
+        let payload = SplitMix64.pattern(64 << 10)
         let message = RaftMessage(
             from: NodeID(1), to: NodeID(2), term: Term(1),
             body: .forward(ForwardRequest(proposals: [Proposal(id: .none, payload: payload)])))

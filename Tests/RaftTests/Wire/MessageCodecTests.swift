@@ -6,7 +6,7 @@ import Testing
 struct MessageCodecTests {
     @Test("every kind of message survives encoding and decoding")
     func roundTrip() throws {
-        var random = WireRandom(seed: 1)
+        var random = SplitMix64(seed: 1)
         for kind in 0..<WireSamples.kinds {
             for _ in 0..<200 {
                 let message = WireSamples.message(kind: kind, random: &random)
@@ -19,7 +19,7 @@ struct MessageCodecTests {
 
     @Test("the samples cover every case of MessageBody, which numbers its types 1 to 16")
     func typeNumbers() throws {
-        var random = WireRandom(seed: 2)
+        var random = SplitMix64(seed: 2)
         var types: Set<UInt8> = []
         for kind in 0..<WireSamples.kinds {
             types.insert(try MessageCodec.encode(WireSamples.message(kind: kind, random: &random))[0])
@@ -110,7 +110,7 @@ struct MessageCodecTests {
 
     @Test("every truncation of a valid message is an error")
     func truncation() throws {
-        var random = WireRandom(seed: 3)
+        var random = SplitMix64(seed: 3)
         for kind in 0..<WireSamples.kinds {
             for _ in 0..<5 {
                 let bytes = try MessageCodec.encode(WireSamples.message(kind: kind, random: &random))
@@ -123,7 +123,7 @@ struct MessageCodecTests {
 
     @Test("trailing bytes after a message are an error that reports their count")
     func trailing() throws {
-        var random = WireRandom(seed: 4)
+        var random = SplitMix64(seed: 4)
         for kind in 0..<WireSamples.kinds {
             let bytes = try MessageCodec.encode(WireSamples.message(kind: kind, random: &random))
             #expect(throws: WireError.trailingBytes(count: 3)) { try MessageCodec.decode(bytes + [0, 0, 0]) }
@@ -132,7 +132,7 @@ struct MessageCodecTests {
 
     @Test("an unknown type and an unknown layout version are errors that name them")
     func unknown() throws {
-        var random = WireRandom(seed: 5)
+        var random = SplitMix64(seed: 5)
         var bytes = try MessageCodec.encode(WireSamples.message(kind: 7, random: &random))
         bytes[1] = 2
         #expect(throws: WireError.unknownVersion(2)) { try MessageCodec.decode(bytes) }
@@ -188,7 +188,7 @@ struct MessageCodecTests {
 
     @Test("100 000 random byte strings decode to an error or to a message with exactly these bytes")
     func randomBytes() throws {
-        var random = WireRandom(seed: 6)
+        var random = SplitMix64(seed: 6)
         var decoded = 0
         for round in 0..<100_000 {
             var bytes = random.bytes(Int(random.next() % 96))
@@ -210,7 +210,7 @@ struct MessageCodecTests {
 
     @Test("damaged messages decode to an error or to a message with exactly these bytes")
     func damage() throws {
-        var random = WireRandom(seed: 7)
+        var random = SplitMix64(seed: 7)
         for round in 0..<10_000 {
             var bytes = try MessageCodec.encode(
                 WireSamples.message(kind: round % WireSamples.kinds, random: &random))

@@ -75,7 +75,7 @@ struct TCPTransportTests {
     @Test("two nodes exchange every kind of message both ways, in order")
     func bothWays() async throws {
         let (first, second) = try await WireNode.pair()
-        var random = WireRandom(seed: 31)
+        var random = SplitMix64(seed: 31)
         var toSecond: [RaftMessage] = []
         var toFirst: [RaftMessage] = []
         for round in 0..<320 {
@@ -105,7 +105,7 @@ struct TCPTransportTests {
         var options = WireNode.quickOptions
         options.protocolVersions = 3...version
         let (first, second) = try await WireNode.pair(options: options)
-        let payload = WireRandom.pattern(6 << 20)
+        let payload = SplitMix64.pattern(6 << 20)
         let message = RaftMessage(
             from: NodeID(1), to: NodeID(2), term: Term(1),
             body: .forward(ForwardRequest(proposals: [Proposal(id: .none, payload: payload)])))
@@ -200,7 +200,7 @@ struct TCPTransportTests {
     }
 }
 
-extension WireRandom {
+extension SplitMix64 {
     /// Returns a repeating byte pattern that is cheap to build in a debug build.
     static func pattern(_ count: Int) -> [UInt8] {
         let block = (0..<251).map { UInt8($0) }

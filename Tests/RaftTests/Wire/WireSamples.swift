@@ -1,16 +1,8 @@
+// Random messages for the tests of the wire format.
+
 import Raft
 
-/// SplitMix64, a small seeded generator that gives the same sequence on every platform.
-struct WireRandom: RandomNumberGenerator {
-    private var state: UInt64
-    init(seed: UInt64) { state = seed }
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var value = state
-        value = (value ^ (value >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
-        return value ^ (value >> 31)
-    }
+extension SplitMix64 {
     mutating func bytes(_ count: Int) -> [UInt8] {
         (0..<count).map { _ in UInt8(truncatingIfNeeded: next()) }
     }
@@ -30,21 +22,21 @@ enum WireSamples {
     /// The number of message variants that `message` can produce.
     static let kinds = 19
 
-    static func message(kind: Int, payloadBytesMax: Int = 40, random: inout WireRandom) -> RaftMessage {
+    static func message(kind: Int, payloadBytesMax: Int = 40, random: inout SplitMix64) -> RaftMessage {
         RaftMessage(
             from: NodeID(random.number()), to: NodeID(random.number()), term: Term(random.number()),
             incarnation: random.number(), body: body(kind: kind, payloadBytesMax: payloadBytesMax, random: &random))
     }
 
-    static func position(_ random: inout WireRandom) -> LogPosition {
+    static func position(_ random: inout SplitMix64) -> LogPosition {
         LogPosition(index: LogIndex(random.number()), term: Term(random.number()))
     }
 
-    static func proposal(_ random: inout WireRandom) -> ProposalID {
+    static func proposal(_ random: inout SplitMix64) -> ProposalID {
         ProposalID(origin: NodeID(random.number()), nonce: random.number())
     }
 
-    static func entry(payloadBytesMax: Int, random: inout WireRandom) -> Entry {
+    static func entry(payloadBytesMax: Int, random: inout SplitMix64) -> Entry {
         let kind = EntryKind.allCases[Int(random.next() % UInt64(EntryKind.allCases.count))]
         let payload = random.bytes(Int(random.next() % UInt64(payloadBytesMax + 1)))
         return Entry(
@@ -52,7 +44,7 @@ enum WireSamples {
             proposal: proposal(&random), payload: payload)
     }
 
-    private static func body(kind: Int, payloadBytesMax: Int, random: inout WireRandom) -> MessageBody {
+    private static func body(kind: Int, payloadBytesMax: Int, random: inout SplitMix64) -> MessageBody {
         let flag = random.next() % 2 == 0
         let count = Int(random.next() % 4)
         switch kind {

@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 import StateMachine
 import Synchronization
 import Testing
@@ -170,7 +171,7 @@ extension MemoryAPI {
     }
 
     @Test func `the same seed generates the same texts, and every marker word is unique`() {
-        var (first, again, third) = (SeededGenerator(seed: 5), SeededGenerator(seed: 5), SeededGenerator(seed: 5))
+        var (first, again, third) = (SplitMix64(seed: 5), SplitMix64(seed: 5), SplitMix64(seed: 5))
         var (texts, same, others) = (FreshnessTexts(client: 1), FreshnessTexts(client: 1), FreshnessTexts(client: 2))
         var marks: Set<String> = []
         for _ in 0..<500 {

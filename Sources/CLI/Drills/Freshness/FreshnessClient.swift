@@ -1,5 +1,6 @@
 import Client
 import JSON
+import Randomness
 
 /// One client of the freshness drill. It writes its own memories, tracks their expected state and checks recalls
 /// against that state.
@@ -15,7 +16,7 @@ struct FreshnessClient: Sendable {
     let connection: FreshnessConnection
     let ledger: FreshnessLedger
     let embeds: Bool
-    var random: SeededGenerator
+    var random: SplitMix64
     var texts: FreshnessTexts
     /// The IDs of the memories known to exist. Unlike the keys of `own`, their order depends only on the random
     /// choices.
@@ -31,7 +32,7 @@ struct FreshnessClient: Sendable {
         self.connection = connection
         self.ledger = ledger
         self.embeds = embeds
-        random = SeededGenerator(seed: seed &* 1_000_003 &+ UInt64(number))
+        random = SplitMix64(seed: seed &* 1_000_003 &+ UInt64(number))
         texts = FreshnessTexts(client: number)
     }
 

@@ -3,6 +3,8 @@
 // The marker must be unique, because the drill uses it to distinguish the memory that a recall must find from all
 // others.
 
+import Randomness
+
 /// The title and content of a generated memory.
 struct FreshnessText: Hashable, Sendable {
     var title: String
@@ -32,19 +34,19 @@ struct FreshnessTexts: Sendable {
 
     init(client: Int) { self.client = client }
 
-    mutating func next(_ random: inout SeededGenerator) -> FreshnessText {
+    mutating func next(_ random: inout SplitMix64) -> FreshnessText {
         let title = self.title(&random)
         let (content, mark) = self.content(&random)
         return FreshnessText(title: title, content: content, marker: mark)
     }
 
-    mutating func title(_ random: inout SeededGenerator) -> String {
+    mutating func title(_ random: inout SplitMix64) -> String {
         let topic = Self.topics[random.below(Self.topics.count)]
         let words = (0..<Length.title).map { _ in topic[random.below(topic.count)] }
         return (words + [nextMarker()]).joined(separator: " ")
     }
 
-    mutating func content(_ random: inout SeededGenerator) -> (content: String, mark: String) {
+    mutating func content(_ random: inout SplitMix64) -> (content: String, mark: String) {
         var words = self.words(&random)
         last = Array((last + [words]).suffix(Self.recentContentsMax))
         let mark = nextMarker()
@@ -52,7 +54,7 @@ struct FreshnessTexts: Sendable {
         return (words.joined(separator: " "), mark)
     }
 
-    private func words(_ random: inout SeededGenerator) -> [String] {
+    private func words(_ random: inout SplitMix64) -> [String] {
         if !last.isEmpty, random.chance(Self.nearDuplicatePercent) {
             var words = last[random.below(last.count)]
             words[random.below(words.count)] = Self.common[random.below(Self.common.count)]
@@ -116,7 +118,7 @@ public struct VariedText: Sendable {
     public init(_ number: Int, seed: UInt64) {
         // The multiplier differs from the generator's own increment. Otherwise consecutive numbers would yield the same
         // words.
-        var random = SeededGenerator(seed: seed ^ UInt64(truncatingIfNeeded: number) &* 0xd134_2543_de82_ef95)
+        var random = SplitMix64(seed: seed ^ UInt64(truncatingIfNeeded: number) &* 0xd134_2543_de82_ef95)
         var texts = FreshnessTexts(client: number)
         let text = texts.next(&random)
         title = text.title
@@ -125,7 +127,7 @@ public struct VariedText: Sendable {
     }
 }
 
-extension SeededGenerator {
+extension SplitMix64 {
     /// Returns a random number in `0..<count`.
     mutating func below(_ count: Int) -> Int { Int(next() % UInt64(count)) }
 

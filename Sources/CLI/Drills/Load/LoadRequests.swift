@@ -1,18 +1,6 @@
 import Client
 import NIOCore
-
-/// A small seeded random number generator (splitmix64) that yields the same sequence on every platform.
-struct SeededGenerator: RandomNumberGenerator, Sendable {
-    private var state: UInt64
-    init(seed: UInt64) { state = seed }
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
-    }
-}
+import Randomness
 
 /// Generates the requests of one load client. The same seed always gives a client the same sequence.
 ///
@@ -25,7 +13,7 @@ struct LoadRequests {
     private let ids: [String]
     private let vocabulary: [[UInt8]]
     private let value: [UInt8]
-    private var generator: SeededGenerator
+    private var generator: SplitMix64
 
     init(options: LoadOptions, endpoint: Endpoint, client: Int, ids: [String]) {
         self.options = options
@@ -33,7 +21,7 @@ struct LoadRequests {
         self.ids = ids
         vocabulary = options.operation == .memory || options.operation == .fillMemory ? Vocabulary.words : []
         value = [UInt8](repeating: UInt8(ascii: "v"), count: options.sizeBytes)
-        generator = SeededGenerator(seed: options.seed &* 1_000_003 &+ UInt64(client))
+        generator = SplitMix64(seed: options.seed &* 1_000_003 &+ UInt64(client))
     }
 
     /// - Parameter key: The key to use, or nil to choose one uniformly.
