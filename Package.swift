@@ -224,20 +224,21 @@ let faultInjection: [Target] = [
     .target(
         name: "MeshSimulator",
         dependencies: [
-            "API", "Federation", "Fuzzers", "HistoryCheckers", "HTTPServer", "JSON", "LegacyPeer", "MnemeHTTPClient",
+            "API", "Federation", "HistoryCheckers", "HTTPServer", "JSON", "LegacyPeer", "LocalStore", "MnemeHTTPClient",
             "Operations", "RaftCore", "Service", "StateMachine", nioCore,
         ], path: "jepsen-like/MeshSimulator"),
     .target(
         name: "FleetSimulator",
         dependencies: [
-            "API", "Fuzzers", "HTTPServer", "JSON", "Operations", "RaftCore", "Service", "SimulationCheckers",
+            "API", "HTTPServer", "JSON", "LocalStore", "Operations", "RaftCore", "Service", "SimulationCheckers",
             "StateMachine",
         ], path: "jepsen-like/FleetSimulator"),
+    .target(name: "LocalStore", dependencies: ["Service", "StateMachine"], path: "jepsen-like/LocalStore"),
     .target(name: "ModelChecker", dependencies: ["RaftCore"], path: "jepsen-like/ModelChecker", swiftSettings: mutants),
     .target(
         name: "Fuzzers",
         dependencies: [
-            "API", "HTTPServer", "JSON", "Operations", "Raft", "Randomness", "Service", "StateMachine",
+            "API", "HTTPServer", "JSON", "LocalStore", "Operations", "Raft", "Randomness", "Service", "StateMachine",
             "StoreSimulation",
         ], path: "jepsen-like/Fuzzers"),
     .target(name: "LegacyPeer", dependencies: ["JSON", nioCore, nioHTTP, nioPosix], path: "jepsen-like/LegacyPeer"),

@@ -1,4 +1,4 @@
-import Fuzzers
+import LocalStore
 import Service
 import StateMachine
 import Synchronization
@@ -16,8 +16,8 @@ final class SimulatedShard: Sendable {
 
     let name: String
     let identity: UInt64
-    let leader: FuzzStore
-    let follower: FuzzStore
+    let leader: LocalStore
+    let follower: LocalStore
     let faults: Faults
     private let state = Mutex(State())
     private let didCommit: @Sendable () -> Void
@@ -27,8 +27,8 @@ final class SimulatedShard: Sendable {
         self.identity = identity
         self.faults = faults
         self.didCommit = didCommit
-        leader = try FuzzStore()
-        follower = try FuzzStore()
+        leader = try LocalStore()
+        follower = try LocalStore()
     }
 
     var lastIndex: UInt64 { UInt64(state.withLock { $0.entries.count }) + 1 }
@@ -90,7 +90,7 @@ final class SimulatedShard: Sendable {
         return events
     }
 
-    private func apply(_ command: [UInt8], at index: UInt64, to node: FuzzStore) -> [UInt8] {
+    private func apply(_ command: [UInt8], at index: UInt64, to node: LocalStore) -> [UInt8] {
         do { return try node.store.apply([LogCommand(index: index, term: 1, command: command)])[0] } catch {
             fatalError("shard \(name) cannot apply entry \(index): \(error)")
         }
@@ -102,7 +102,7 @@ struct SimulatedNode: MemoryService {
     let shard: SimulatedShard
     let isLeader: Bool
 
-    private var local: FuzzStore { isLeader ? shard.leader : shard.follower }
+    private var local: LocalStore { isLeader ? shard.leader : shard.follower }
     private var faults: Faults { shard.faults }
 
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {

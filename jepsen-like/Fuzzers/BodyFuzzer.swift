@@ -1,6 +1,7 @@
 import API
 import HTTPServer
 import JSON
+import LocalStore
 import Operations
 import StateMachine
 
@@ -11,7 +12,7 @@ import StateMachine
 /// never 500, and a rejected request must change nothing. Requests that the HTTP library would reject before a handler
 /// runs are not sent.
 public struct BodyFuzzer: Fuzzer {
-    private let service: FuzzStore
+    private let service: LocalStore
     private let api: MemoryAPI
     private var ids = ["nobody"]
     /// The status codes that the API contract defines.
@@ -20,7 +21,7 @@ public struct BodyFuzzer: Fuzzer {
     ]
 
     public init() throws {
-        let service = try FuzzStore()
+        let service = try LocalStore()
         self.service = service
         api = MemoryAPI(
             MemoryOperations(

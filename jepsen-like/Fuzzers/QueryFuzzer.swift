@@ -1,13 +1,14 @@
+import LocalStore
 import StateMachine
 
 /// Fuzzes every full-text query with arbitrary text.
 ///
 /// SQLite must be able to run the query for any input, so every error counts as a failure.
 public struct QueryFuzzer: Fuzzer {
-    private let service: FuzzStore
+    private let service: LocalStore
 
     public init(seed: UInt64) throws {
-        service = try FuzzStore()
+        service = try LocalStore()
         var random = FuzzRandom(seed: seed, number: 0)
         var batch: [StoreCommand] = []
         for number in 0..<60 {

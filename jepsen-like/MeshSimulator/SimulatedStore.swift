@@ -1,8 +1,8 @@
 import API
-import Fuzzers
 import HTTPServer
 import JSON
 import LegacyPeer
+import LocalStore
 import Operations
 import RaftCore
 import Synchronization
@@ -17,11 +17,11 @@ final class MeshClock: Sendable {
 
 /// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
 enum SimulatedStore: Sendable {
-    case mneme(FuzzStore, MemoryAPI)
+    case mneme(LocalStore, MemoryAPI)
     case legacy(LegacyNode)
 
     static func mneme(name: String, level: UInt16, seed: UInt64, clock: MeshClock) throws -> SimulatedStore {
-        let service = try FuzzStore(featureLevel: level)
+        let service = try LocalStore(featureLevel: level)
         let random = Mutex(SplitMix64(seed: seed))
         let operations = MemoryOperations(
             service: service,

@@ -7,7 +7,7 @@ import Synchronization
 /// directory.
 ///
 /// Every response comes from that store.
-public final class FuzzStore: MemoryService {
+public final class LocalStore: MemoryService {
     public let store: MemoryStore
     private let directory: String
     private let index = Mutex<UInt64>(1)
@@ -33,7 +33,8 @@ public final class FuzzStore: MemoryService {
         }
     }
 
-    func takeFailure() -> String? {
+    /// Returns and clears the error of the last command that the store failed on.
+    public func takeFailure() -> String? {
         failure.withLock { failure in
             defer { failure = nil }
             return failure
