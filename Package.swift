@@ -291,8 +291,8 @@ let tests: [Target] = [
     .testTarget(
         name: "TestSupport",
         dependencies: [
-            "API", "Client", "ClusterTools", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Posix", "Raft",
-            "Randomness", "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
+            "API", "Client", "ClusterTools", "HTTPServer", "JSON", "LocalStore", "MCP", "MnemeCrypto", "Operations",
+            "Posix", "Raft", "Randomness", "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "GossipSimulation", "StateMachine"]),
     .testTarget(

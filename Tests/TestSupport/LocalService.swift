@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import LocalStore
 import Randomness
 import StateMachine
 import Synchronization
@@ -10,13 +11,9 @@ import Testing
 @testable import Operations
 @testable import Service
 
-/// A `MemoryService` without Raft. It applies commands immediately to a real store in a temporary directory, so API
-/// tests see real results.
-///
-/// Tests can inject failures, but every successful result comes from the store.
+/// A `LocalStore` that records its calls. Tests can inject failures, but every successful result comes from the store.
 final class LocalService: MemoryService {
     private struct State {
-        var index: UInt64 = 0
         var locatedMembers: [MembershipView.Member]?
         var storage: StorageReport?
         var submitFailure: ServiceError?
@@ -31,8 +28,7 @@ final class LocalService: MemoryService {
     }
     /// If set, the state of an entry whose rows are not readable yet.
     let publishedFleet = Mutex<FleetState?>(nil)
-    let store: MemoryStore
-    private let directory: String
+    private let local: LocalStore
     private let identity: UInt64
     private let state = Mutex(State())
 
@@ -45,24 +41,14 @@ final class LocalService: MemoryService {
         identity: UInt64 = 1
     ) throws {
         self.identity = identity
-        directory = NSTemporaryDirectory() + "mneme-api-" + UUID().uuidString
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         var options = options
         options.vectorModel = vectorModel
-        store = try MemoryStore.open(directory: directory + "/store", options: options)
-        guard featureLevel > 0 else { return }
-        try raise(to: featureLevel)
+        local = try LocalStore(featureLevel: featureLevel, options: options)
     }
 
-    /// Raises the feature level by applying a configuration entry, as a real cluster does.
-    func raise(to featureLevel: UInt16) throws {
-        try state.withLock { state in
-            state.index += 1
-            let kind = LogCommand.Kind.configuration(featureLevel: featureLevel)
-            _ = try store.apply([LogCommand(index: state.index, term: 1, kind: kind, command: [1])])
-        }
-    }
+    var store: MemoryStore { local.store }
 
+    func raise(to featureLevel: UInt16) throws { try local.raise(to: featureLevel) }
     func featureLevel() -> UInt16 { store.featureLevel() }
     func clusterIdentity() -> UInt64 { identity }
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }
@@ -71,32 +57,14 @@ final class LocalService: MemoryService {
     func sites() -> Sites { store.sites() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
-    deinit {
-        store.close()
-        do {
-            try FileManager.default.removeItem(atPath: directory)
-        } catch {
-            Issue.record("cannot remove \(directory): \(error)")
-        }
-    }
-
     func submit(
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> Committed {
-        let result: Result<Committed, ServiceError> = state.withLock { state in
-            if let failure = state.submitFailure, state.index >= state.failingFromIndex { return .failure(failure) }
+        try state.withLock { state throws(ServiceError) in
+            if let failure = state.submitFailure, index >= state.failingFromIndex { throw failure }
             state.submitted.append(envelope)
-            state.index += 1
-            do {
-                try CommandCodec.check(envelope)
-                let entry = LogCommand(index: state.index, term: 1, command: CommandCodec.encode(envelope))
-                let outcomes = try store.apply([entry])
-                return .success(Committed(outcome: try OutcomeCodec.decode(outcomes[0]), index: state.index))
-            } catch {
-                return .failure(.storage("\(error)"))
-            }
+            return try local.commit(envelope)
         }
-        return try result.get()
     }
 
     func enqueueTouch(ids: [String], by recaller: RecallCaller) {
@@ -124,7 +92,7 @@ final class LocalService: MemoryService {
                 return .failure(.tooStale(ageMilliseconds: 7, ageMillisecondsMax: ageMax))
             }
             if let failure = state.barrierFailure, bound == nil { return .failure(failure) }
-            return .success(ReadStamp(appliedIndex: state.index, ageMilliseconds: bound == nil ? 0 : 7))
+            return .success(ReadStamp(appliedIndex: index, ageMilliseconds: bound == nil ? 0 : 7))
         }
         let interposed = state.withLock { state in
             defer { state.afterBarrier = nil }
@@ -138,11 +106,7 @@ final class LocalService: MemoryService {
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
         if let failure = state.withLock({ $0.readFailure }) { throw failure }
-        do throws(StoreError) {
-            return try store.read(body)
-        } catch {
-            throw .storage(error.description)
-        }
+        return try await local.read(body)
     }
 
     func readIfIdle<Result: Sendable>(
@@ -177,7 +141,7 @@ final class LocalService: MemoryService {
 
     // MARK: Inspection and fault injection
 
-    var index: UInt64 { state.withLock { $0.index } }
+    var index: UInt64 { local.lastIndex }
     var barriers: [Consistency] { state.withLock { $0.barriers } }
     var touched: [[String]] { state.withLock { $0.touched } }
     var submitted: [CommandEnvelope] { state.withLock { $0.submitted } }
@@ -200,7 +164,7 @@ final class LocalService: MemoryService {
     func failSubmits(_ failure: ServiceError?, after count: UInt64 = 0) {
         state.withLock { state in
             state.submitFailure = failure
-            state.failingFromIndex = state.index + count
+            state.failingFromIndex = index + count
         }
     }
     func failBarriers(_ failure: ServiceError?) { state.withLock { $0.barrierFailure = failure } }

@@ -8,18 +8,13 @@ import Synchronization
 /// The log stands in for Raft, which has its own simulator. A proposal may be lost, or commit long after its sender has
 /// given up.
 final class SimulatedShard: Sendable {
-    private struct State {
-        /// The first has index 2, after the entry that sets the feature level.
-        var entries: [(command: [UInt8], outcome: [UInt8])] = []
-        var followerCount = 0
-    }
-
     let name: String
     let identity: UInt64
     let leader: LocalStore
     let follower: LocalStore
     let faults: Faults
-    private let state = Mutex(State())
+    /// The first has index 2, after the entry that sets the feature level.
+    private let entries = Mutex<[(command: [UInt8], outcome: [UInt8])]>([])
     private let didCommit: @Sendable () -> Void
 
     init(name: String, identity: UInt64, faults: Faults, didCommit: @escaping @Sendable () -> Void) throws {
@@ -31,13 +26,13 @@ final class SimulatedShard: Sendable {
         follower = try LocalStore()
     }
 
-    var lastIndex: UInt64 { UInt64(state.withLock { $0.entries.count }) + 1 }
+    var lastIndex: UInt64 { leader.lastIndex }
 
     func commit(_ envelope: CommandEnvelope) -> Committed {
         let (command, index) = (CommandCodec.encode(envelope), lastIndex + 1)
         let move = leader.store.fleet()?.move
-        let outcome = apply(command, at: index, to: leader)
-        state.withLock { $0.entries.append((command, outcome)) }
+        let outcome = apply(command, to: leader)
+        entries.withLock { $0.append((command, outcome)) }
         didCommit()
         if leader.store.fleet()?.move != move { faults.moveDidChangePhase() }
         do { return Committed(outcome: try OutcomeCodec.decode(outcome), index: index) } catch {
@@ -47,13 +42,11 @@ final class SimulatedShard: Sendable {
 
     /// Makes the follower apply the log up to an index.
     func catchUp(to index: UInt64) {
-        state.withLock { state in
-            while UInt64(state.followerCount) + 1 < index {
-                let (entry, next) = (state.entries[state.followerCount], UInt64(state.followerCount) + 2)
-                let outcome = apply(entry.command, at: next, to: follower)
-                precondition(outcome == entry.outcome, "the nodes of shard \(name) disagree on entry \(next)")
-                state.followerCount += 1
-            }
+        while follower.lastIndex < index {
+            let next = follower.lastIndex + 1
+            let entry = entries.withLock { $0[Int(next) - 2] }
+            let outcome = apply(entry.command, to: follower)
+            precondition(outcome == entry.outcome, "the nodes of shard \(name) disagree on entry \(next)")
         }
     }
 
@@ -90,9 +83,9 @@ final class SimulatedShard: Sendable {
         return events
     }
 
-    private func apply(_ command: [UInt8], at index: UInt64, to node: LocalStore) -> [UInt8] {
-        do { return try node.store.apply([LogCommand(index: index, term: 1, command: command)])[0] } catch {
-            fatalError("shard \(name) cannot apply entry \(index): \(error)")
+    private func apply(_ command: [UInt8], to node: LocalStore) -> [UInt8] {
+        do { return try node.append(command).outcome } catch {
+            fatalError("shard \(name) cannot apply entry \(node.lastIndex + 1): \(error)")
         }
     }
 }

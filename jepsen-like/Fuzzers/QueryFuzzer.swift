@@ -20,7 +20,7 @@ public struct QueryFuzzer: Fuzzer {
                     expiresAt: nil, metadata: "{}"))
         }
         let envelope = CommandEnvelope(timeNanoseconds: 0, command: .storeBatch(batch))
-        _ = try service.store.apply([LogCommand(index: 2, term: 1, command: CommandCodec.encode(envelope))])
+        _ = try service.append(CommandCodec.encode(envelope))
     }
 
     public mutating func attempt(_ random: inout FuzzRandom) async -> String? {

@@ -10,18 +10,16 @@ import Synchronization
 public final class LocalStore: MemoryService {
     public let store: MemoryStore
     private let directory: String
-    private let index = Mutex<UInt64>(1)
+    private let index = Mutex<UInt64>(0)
     /// The error from a command that the API accepted but the store failed on. Any such error is a bug.
     private let failure = Mutex<String?>(nil)
 
-    public init(featureLevel: UInt16 = FeatureLevel.max) throws {
+    public init(featureLevel: UInt16 = FeatureLevel.max, options: StoreOptions = StoreOptions()) throws {
         directory =
-            FileManager.default.temporaryDirectory.appendingPathComponent("mneme-fuzz-\(UUID().uuidString)").path
+            FileManager.default.temporaryDirectory.appendingPathComponent("mneme-store-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        store = try MemoryStore.open(directory: directory + "/store", options: StoreOptions())
-        _ = try store.apply([
-            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: featureLevel), command: [1])
-        ])
+        store = try MemoryStore.open(directory: directory + "/store", options: options)
+        if featureLevel > 0 { try raise(to: featureLevel) }
     }
 
     deinit {
@@ -41,22 +39,38 @@ public final class LocalStore: MemoryService {
         }
     }
 
-    public func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int
-    ) async throws(ServiceError) -> Committed {
-        let result: Result<Committed, ServiceError> = index.withLock { index in
-            do {
-                try CommandCodec.check(envelope)
-                let bytes = CommandCodec.encode(envelope)
-                let outcomes = try store.apply([LogCommand(index: index + 1, term: 1, command: bytes)])
-                index += 1
-                return .success(Committed(outcome: try OutcomeCodec.decode(outcomes[0]), index: index))
-            } catch {
-                failure.withLock { $0 = "\(error)" }
-                return .failure(.storage("\(error)"))
-            }
+    /// The index of the last entry that was applied.
+    public var lastIndex: UInt64 { index.withLock { $0 } }
+
+    /// Raises the feature level by applying a configuration entry, as a real cluster does.
+    public func raise(to featureLevel: UInt16) throws {
+        _ = try append([1], kind: .configuration(featureLevel: featureLevel))
+    }
+
+    /// Applies an encoded command as the next entry, and returns its encoded outcome.
+    public func append(_ command: [UInt8], kind: LogCommand.Kind = .command) throws -> (outcome: [UInt8], index: UInt64)
+    {
+        try index.withLock { index in
+            let outcomes = try store.apply([LogCommand(index: index + 1, term: 1, kind: kind, command: command)])
+            index += 1
+            return (outcomes[0], index)
         }
-        return try result.get()
+    }
+
+    /// Validates a command and applies it as the next entry.
+    public func commit(_ envelope: CommandEnvelope) throws(ServiceError) -> Committed {
+        do {
+            try CommandCodec.check(envelope)
+            let (outcome, index) = try append(CommandCodec.encode(envelope))
+            return Committed(outcome: try OutcomeCodec.decode(outcome), index: index)
+        } catch {
+            failure.withLock { $0 = "\(error)" }
+            throw .storage("\(error)")
+        }
+    }
+
+    public func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
+        try commit(envelope)
     }
 
     public func featureLevel() -> UInt16 { store.featureLevel() }
@@ -67,7 +81,7 @@ public final class LocalStore: MemoryService {
     public func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
-        ReadStamp(appliedIndex: index.withLock { $0 }, ageMilliseconds: 0)
+        ReadStamp(appliedIndex: lastIndex, ageMilliseconds: 0)
     }
 
     public func read<Result: Sendable>(
