@@ -259,18 +259,9 @@ let faultInjection: [Target] = [
     .executableTarget(
         name: "mneme-sim",
         dependencies: [
-            "GossipSimulation", "ModelChecker", "Raft", "RaftCore", "Simulator", "StateMachine", "StoreSimulation",
-            argumentParser,
+            "FleetSimulator", "Fuzzers", "GossipSimulation", "MeshSimulator", "ModelChecker", "Raft", "RaftCore",
+            "Simulator", "StateMachine", "StoreSimulation", argumentParser,
         ], path: "jepsen-like/Tools/mneme-sim", swiftSettings: mutants),
-    // Separate from `mneme-sim`, which then does not need to build the API.
-    .executableTarget(
-        name: "mneme-mesh-sim", dependencies: ["MeshSimulator", "StateMachine", argumentParser],
-        path: "jepsen-like/Tools/mneme-mesh-sim"),
-    .executableTarget(
-        name: "mneme-fleet-sim", dependencies: ["FleetSimulator", "StateMachine", argumentParser],
-        path: "jepsen-like/Tools/mneme-fleet-sim", swiftSettings: mutants),
-    .executableTarget(
-        name: "mneme-fuzz", dependencies: ["Fuzzers", argumentParser], path: "jepsen-like/Tools/mneme-fuzz"),
     .executableTarget(
         name: "mneme-former-peer", dependencies: ["LegacyPeer", argumentParser],
         path: "jepsen-like/Tools/mneme-former-peer"),

@@ -3,7 +3,7 @@ import Simulator
 
 /// `mneme-sim`: deterministic simulation of complete nodes on virtual time, with one run per seed.
 @main
-struct MnemeSim: ParsableCommand {
+struct MnemeSim: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mneme-sim",
         abstract: "Simulate whole clusters on virtual time, inject faults, and check the results.",
@@ -19,7 +19,7 @@ struct MnemeSim: ParsableCommand {
         subcommands: [
             ReplayCommand.self, RunCommand.self, WorkCommand.self, ShrinkCommand.self, DeterminismCommand.self,
             BenchCommand.self, LedgerCommand.self, StoreCommand.self, PromisesCommand.self, ExploreCommand.self,
-            ScenarioCommand.self, GossipCommand.self,
+            ScenarioCommand.self, GossipCommand.self, MeshCommand.self, FleetSimCommand.self, FuzzCommand.self,
             MutantsCommand.self,
         ] + MutantsCommand.workers,
         defaultSubcommand: ReplayCommand.self)

@@ -2,18 +2,17 @@ import ArgumentParser
 import Foundation
 import Fuzzers
 
-/// `mneme-fuzz`: runs the fuzzers on large numbers of adversarial inputs.
+/// `mneme-sim fuzz`: runs the fuzzers on large numbers of adversarial inputs.
 ///
 /// Failed inputs are listed on standard output after each target. An input that crashes the process is not identified;
 /// find it by narrowing the range with `--first` and `--count`.
-@main
-struct MnemeFuzz: AsyncParsableCommand {
+struct FuzzCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mneme-fuzz",
+        commandName: "fuzz",
         abstract: "Fuzz the decoders, the full-text queries and every HTTP route.",
         discussion: """
-            mneme-fuzz --count 1000000
-            mneme-fuzz --target bodies --seed 7 --first 41 --count 1     # rerun one input
+            mneme-sim fuzz --count 1000000
+            mneme-sim fuzz --target bodies --seed 7 --first 41 --count 1     # rerun one input
 
             The same seed and number give the same input. For bodies, the preceding inputs must also be the same. The \
             exit code is 1 if any input was handled incorrectly.

@@ -2,13 +2,10 @@ import ArgumentParser
 import FleetSimulator
 import StateMachine
 
-/// `mneme-fleet-sim`: three shards on virtual time, one seed per run.
-///
-/// It is separate from `mneme-sim` because it depends on the HTTP API, which would triple that tool's build time.
-@main
+/// `mneme-sim fleet`: three shards on virtual time, one seed per run.
 struct FleetSimCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mneme-fleet-sim",
+        commandName: "fleet",
         abstract: "Move subtrees between three shards, with faults, and check what clients were promised.")
 
     @Option(help: "The first seed.")

@@ -2,13 +2,10 @@ import ArgumentParser
 import MeshSimulator
 import StateMachine
 
-/// `mneme-mesh-sim`: federated stores on virtual time, one seed per run.
-///
-/// It is separate from `mneme-sim` because it depends on the HTTP API, which would triple that tool's build time.
-@main
-struct MeshSimCommand: AsyncParsableCommand {
+/// `mneme-sim mesh`: federated stores on virtual time, one seed per run.
+struct MeshCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mneme-mesh-sim",
+        commandName: "mesh",
         abstract: "Reuse titles across Mneme stores and v0.6.3 nodes, with faults, and check that no memory is lost.")
 
     @Option(help: "The first seed.")
