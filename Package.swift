@@ -399,7 +399,8 @@ let package = Package(
     traits: [.trait(name: "TLS", description: "MnemeClient reaches https endpoints, and links the system's libssl.")],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
+        // `SharedCommands` relies on how this library reflects on a command, which a minor release may change.
+        .package(url: "https://github.com/apple/swift-argument-parser", .upToNextMinor(from: "1.8.2")),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
     ],
     targets: [support, raft, stateMachine, embedding, client, server, commandLine, faultInjection, benchmarks, tests]
