@@ -148,9 +148,7 @@ public struct FleetWorkload: Workload {
     private static func checkRouting(_ calls: [Call]) -> CheckResult {
         var result = CheckResult("routing")
         for call in calls where call.outcome == .fail && call.function != "move" {
-            guard call.error?.hasPrefix("4") == true || (call.error == "mismatch" && call.function != "cas") else {
-                continue
-            }
+            guard call.isClientError || (call.error == "mismatch" && call.function != "cas") else { continue }
             result.addViolation("a valid request was refused\n\(call)", events: [call.invoked, call.completed])
         }
         let ends = calls.filter { $0.function == "move" }.compactMap {

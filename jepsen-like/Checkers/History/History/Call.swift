@@ -32,6 +32,11 @@ public struct Call: Hashable, Sendable {
     /// The log index that the node reported for the operation.
     public var index: UInt64?
 
+    /// The HTTP status of an error response. A history records it as the first word of `error`.
+    public var status: Int? { error.flatMap { Int($0.prefix(while: \.isNumber)) } }
+    /// Whether the node responded with a 4xx status.
+    public var isClientError: Bool { status.map((400..<500).contains) ?? false }
+
     public init(
         process: Int, function: String, key: String? = nil, input: JSONValue = .null, output: JSONValue = .null,
         outcome: Outcome, invoked: Int, completed: Int, invokedNanoseconds: Int64 = 0, endedNanoseconds: Int64? = nil,

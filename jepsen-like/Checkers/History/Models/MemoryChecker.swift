@@ -72,7 +72,7 @@ public enum MemoryChecker {
             if !call.output.isNull { checkReturned(id, call, memories, &result) }
         case ("update", .fail), ("delete", .fail):
             // A write tests for the memory at its own position in the log, so its 404 is as binding as a read.
-            if call.error?.hasPrefix("404") == true { checkMissing(id, call, memories, &result) }
+            if call.status == 404 { checkMissing(id, call, memories, &result) }
         default: break
         }
     }

@@ -30,7 +30,7 @@ public enum RepeatChecker {
                         "a write that was retried with the same idempotency key got a different response", by: [call])
                 }
             // A failed precondition or a 4xx status means that the node treated the retry as a new write.
-            case .fail where call.error == "mismatch" || call.error?.hasPrefix("4") == true:
+            case .fail where call.error == "mismatch" || call.isClientError:
                 result.addViolation(
                     "an acknowledged write was refused when it was retried with the same idempotency key", by: [call])
             case .fail, .unknown: break

@@ -38,7 +38,7 @@ public enum VersionChecker {
     private static func checkResponse(to revert: Call, _ result: inout CheckResult) {
         if revert.outcome == .ok, revert.output != revert.input["text"] {
             result.addViolation("a revert did not bring back the text of its version", by: [revert])
-        } else if revert.outcome == .fail, revert.error == "mismatch" || revert.error?.hasPrefix("4") == true {
+        } else if revert.outcome == .fail, revert.error == "mismatch" || revert.isClientError {
             result.addViolation("a revert to an acknowledged version was refused", by: [revert])
         }
     }
