@@ -30,7 +30,7 @@ import Testing
             await node?.stop()
             setClock(seconds)
             starts += 1
-            let library = URL(fileURLWithPath: RealCluster.executable).deletingLastPathComponent().path
+            let library = URL(fileURLWithPath: MnemeProcess.executable).deletingLastPathComponent().path
             node = try await SingleNode.start(
                 data: directory.path + "/data", output: directory.path + "/\(starts).log",
                 environment: [
@@ -60,7 +60,7 @@ import Testing
         func collect() async throws -> JSONValue { try await send("POST", "/api/v1/gc") }
 
         func waitForAgreement() async throws {
-            try await Storage.until("the clocks are compared") {
+            try await until("the clocks are compared", seconds: 60) {
                 try await send("GET", "/cluster/v1/status")["clock"]?["agreed_seconds_ago"]?.integerValue != nil
             }
         }
@@ -104,7 +104,7 @@ import Testing
             #expect(try await fixture.archived() == ["plan"])
             #expect(try await fixture.collect()["deferred"]?.stringValue?.contains("trusts its clock again") == true)
             try await fixture.restart(clock: 9 * Self.day + 660)
-            try await Storage.until("the node runs GC") { try await fixture.archived().contains("old") }
+            try await until("the node runs GC", seconds: 60) { try await fixture.archived().contains("old") }
         }
     }
 
@@ -118,7 +118,7 @@ import Testing
             #expect(refusal.hasPrefix("expires_at is in the past") && refusal.contains("clock"), "\(refusal)")
             #expect(try await fixture.collect()["deferred"] != nil)
             try await fixture.restart(clock: 660)
-            try await Storage.until("the memory is back") { try await fixture.listed() == ["old"] }
+            try await until("the memory is back", seconds: 60) { try await fixture.listed() == ["old"] }
             #expect(try await fixture.archived().isEmpty)
             #expect(try await fixture.store("new", expiresAt: tomorrow)["id"] != nil)
         }

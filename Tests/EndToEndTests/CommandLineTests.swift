@@ -10,7 +10,7 @@ import Testing
 
     @Test func `the shell tests of both command lines pass`() async throws {
         let done = try await Tool.run(
-            "bash", [Self.root + "/Tests/Integration/CommandLine/run", RealCluster.executable], seconds: 900,
+            "bash", [Self.root + "/Tests/Integration/CommandLine/run", MnemeProcess.executable], seconds: 900,
             in: Self.root)
         #expect(done.status == 0 && done.output.hasPrefix("ok "), "\(done.output)\(done.errors)")
     }

@@ -9,7 +9,7 @@ import Testing
         let directory = try TemporaryDirectory(prefix: "mneme-recipes")
         let log = directory.path + "/output"
         let child = try ChildProcess(
-            executable: "python3", arguments: ["-B", path, RealCluster.executable] + arguments, outputPath: log)
+            executable: "python3", arguments: ["-B", path, MnemeProcess.executable] + arguments, outputPath: log)
         // SIGINT lets the script stop its nodes.
         defer { child.send(SIGINT) }
         let exit = await child.exited(within: .seconds(300))

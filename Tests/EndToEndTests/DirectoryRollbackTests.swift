@@ -42,7 +42,7 @@ import Testing
             for number in 0..<10 { _ = try await real.store("other \(number)", through: 0) }
             try real.cluster.start(2)
             // Either node may detect the conflict first. Terms were reused, so the entry that reveals it varies too.
-            try await real.until("a node exits") { (0...2).contains { real.cluster.child($0)?.exit != nil } }
+            try await until("a node exits") { (0...2).contains { real.cluster.child($0)?.exit != nil } }
             let index = try #require((0...2).first { real.cluster.child($0)?.exit != nil })
             #expect(real.cluster.child(index)?.exit == Self.rejectedExit)
             let log = try copies.log(of: index)

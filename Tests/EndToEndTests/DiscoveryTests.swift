@@ -7,20 +7,20 @@ import Testing
 /// Nodes that work out how to start, and the manual's recipes for recovery.
 @Suite(.serialized) struct DiscoveryTests {
     @discardableResult
-    private func serve(_ node: Int, _ fixture: ProcessFixture, _ words: String = "") throws -> ProcessFixture.Process {
+    private func serve(_ node: Int, _ fixture: ProcessFixture, _ words: String = "") throws -> MnemeProcess {
         let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
         let endpoints = (1...3).map(fixture.http).joined(separator: ",")
         return try fixture.serve(node, "--node-id \(node) \(peers) --discover \(endpoints) \(words)")
     }
 
-    private func kill(_ processes: [ProcessFixture.Process]) async {
+    private func kill(_ processes: [MnemeProcess]) async {
         for process in processes { process.child.send(SIGKILL) }
         for process in processes { _ = await process.ended() }
     }
 
     private func waitForVoters(_ ids: [UInt64], _ fixture: ProcessFixture) async throws {
         for node in 1...3 {
-            try await fixture.until("voters \(ids) on node \(node)") {
+            try await until("voters \(ids) on node \(node)") {
                 let cluster = try await fixture.client(node).members()
                 return cluster.identity != nil && cluster.members.map(\.id) == ids
                     && cluster.members.allSatisfy { $0.role == "voter" }
@@ -38,12 +38,12 @@ import Testing
             await kill(founders)
             try FileManager.default.removeItem(atPath: fixture.path + "/n3")
             let alone = try serve(3, fixture)
-            try await fixture.until("a start") { alone.text.contains(" ready: ") }
+            try await until("a start") { alone.text.contains(" ready: ") }
             for node in 1...2 { try serve(node, fixture) }
             #expect(await alone.ended() == .code(75), "\(alone.text)")
 
             let waiting = try serve(3, fixture)
-            try await fixture.until("a reason") { waiting.text.contains("mneme cluster remove 3") }
+            try await until("a reason") { waiting.text.contains("mneme cluster remove 3") }
             #expect(!waiting.text.contains(" ready: "))
             await kill([waiting])
             try serve(3, fixture, "--if-lost replace")

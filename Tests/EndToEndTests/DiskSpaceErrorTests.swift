@@ -23,7 +23,7 @@ import Testing
             let low = (leader + 1) % 3
             try await real.client.writeLarge(0..<1, to: low)
             try disks[low].resize(mebibytes: 18)
-            try await Storage.until("the follower is low on disk space") {
+            try await until("the follower is low on disk space", seconds: 60) {
                 try await real.client.storage(of: low)["problems"]?.text.contains("nearly full") == true
             }
             try await real.client.writeLarge(1..<3, to: leader)
@@ -38,7 +38,7 @@ import Testing
         try await SmallDisk.with(mebibytes: 14) { disk, outputs in
             let node = try await SingleNode.start(data: disk.path, output: outputs + "/node.log", [])
             await node.stop()
-            let text = try Storage.text(node.output)
+            let text = node.process.text
             #expect(text.contains("snapshots 0 of 0 MiB") && !text.contains("second copy"), "\(text)")
         }
     }

@@ -9,15 +9,6 @@ import Testing
     /// The full-text index stores words in lower case, and without the prefix that they share with the preceding word.
     private static let traces = [secret] + secret.lowercased().split(separator: " ").map { String($0.dropFirst()) }
 
-    /// Returns the files at or below `path` that contain a trace of the text.
-    private func search(_ path: String, in fixture: ProcessFixture) async throws -> String {
-        let patterns = Self.traces.map { "-e '\($0)'" }.joined(separator: " ")
-        let grep = try fixture.mneme("", before: "exec grep -rlaF \(patterns) \(path) #")
-        let exit = await grep.ended()
-        try #require(exit == .code(0) || exit == .code(1), "\(grep.text)")
-        return grep.text
-    }
-
     /// Returns the lowest index of any entry in the node's segment files, whether or not the log still counts it.
     /// Entries are compressed, so a search for the text would not find them.
     private func oldestEntry(of node: Int, in fixture: ProcessFixture) throws -> UInt64 {
@@ -29,10 +20,10 @@ import Testing
     @Test func `no file of any node and no new backup contains the erased text`() async throws {
         try await ProcessFixture.run { fixture in
             let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
-            var nodes: [ProcessFixture.Process] = []
+            var nodes: [MnemeProcess] = []
             for node in 1...3 { nodes.append(try await fixture.startNode(node, "--node-id \(node) \(peers)")) }
             let endpoints = "--endpoints \(fixture.http(1)),\(fixture.http(2))"
-            try await fixture.until("the cluster can erase") {
+            try await until("the cluster can erase") {
                 try await fixture.client(1).members().document["feature_level"].flatMap { Int($0.text) } ?? 0 >= 9
             }
             let stored = try await fixture.client(1).store(StoreRequest(title: Self.secret, content: Self.secret))
@@ -42,9 +33,9 @@ import Testing
             try await fixture.expect(0, "backup before.tar \(endpoints)")
             for node in 1...3 {
                 _ = try await fixture.client(node).memory(id: receipt.id)
-                #expect(try await search("n\(node)/store", in: fixture) != "")
+                #expect(try await fixture.files(containing: Self.traces, in: "n\(node)/store") != [])
             }
-            #expect(try await search("before.tar", in: fixture) != "")
+            #expect(try await fixture.files(containing: Self.traces, in: "before.tar") != [])
             _ = nodes[2].child.send(SIGKILL)
             _ = await nodes[2].ended()
             try fixture.makeDirectory("n2.damaged-1")
@@ -53,7 +44,7 @@ import Testing
             try await fixture.expect(0, "\(erase) --no-wait", says: "erasing: \(receipt.id)")
             var report = try #require(try await fixture.client(2).erasures().first)
             #expect(try oldestEntry(of: 3, in: fixture) < report.number)
-            try await fixture.until("the running nodes have finished") {
+            try await until("the running nodes have finished") {
                 report = try await fixture.client(2).erasure(report.number)
                 return report.nodes.filter(\.isDone).map(\.id) == [1, 2]
             }
@@ -62,7 +53,7 @@ import Testing
 
             let returned = try await fixture.startNode(3, "--node-id 3 \(peers)")
             try await fixture.expect(0, erase, says: "erased: \(receipt.id)", "n2.damaged-1 on node 2")
-            #expect(try await search("n1 n2 n3 after.tar", in: fixture) == "")
+            #expect(try await fixture.files(containing: Self.traces, in: "n1", "n2", "n3", "after.tar") == [])
             for node in 1...3 { #expect(try oldestEntry(of: node, in: fixture) > report.number) }
             #expect(returned.text.contains("installed a snapshot"))
             try await fixture.expect(0, "backup verify after.tar")

@@ -72,7 +72,7 @@ import Testing
             try #require(mkfifo(fixture.path + "/pem", 0o600) == 0)
             let node = try fixture.serve(0, "--tls-cert pem --tls-key pem", before: "exec unshare -Urpf --kill-child")
             var pipe: Int32 = -1
-            try await fixture.until("it reads its certificate") {
+            try await until("it reads its certificate") {
                 pipe = open(fixture.path + "/pem", O_WRONLY | O_NONBLOCK)
                 return pipe >= 0
             }

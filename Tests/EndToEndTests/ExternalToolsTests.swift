@@ -10,7 +10,7 @@ import Testing
         let directory = try TemporaryDirectory(prefix: "mneme-outside")
         let log = directory.path + "/output"
         let child = try ChildProcess(
-            executable: "python3", arguments: [path, RealCluster.executable] + arguments, outputPath: log)
+            executable: "python3", arguments: [path, MnemeProcess.executable] + arguments, outputPath: log)
         defer { child.send(SIGKILL) }
         let (exit, output) = (
             await child.exited(within: .seconds(300)), try String(contentsOfFile: log, encoding: .utf8)

@@ -14,7 +14,7 @@ import Testing
             func withFleet(shards: Int, _ body: () async throws -> Void) async throws {
                 let up = try fixture.mneme(
                     "fleet up --shards \(shards) --base-port \(base) -- \(ProcessFixture.smallLog)")
-                try await fixture.until("the fleet is up") {
+                try await until("the fleet is up") {
                     try #require(up.child.exit == nil, "\(up.text)")
                     return up.text.contains("Ctrl-C stops")
                 }

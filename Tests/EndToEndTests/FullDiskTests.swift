@@ -137,7 +137,7 @@ struct SmallDisk {
             let requirement = /[0-9]+ MiB free, (13|17|21) MiB needed/
             #expect(reply.status == 503 && output.contains(requirement), "\(reply.status) \(output)")
             await node.stop()
-            let log = try String(contentsOfFile: node.output, encoding: .utf8)
+            let log = node.process.text
             #expect(log.contains("/data/log has too little free space for new writes: "), "\(log)")
             #expect(log.contains(requirement), "\(log)")
         }

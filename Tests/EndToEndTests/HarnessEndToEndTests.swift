@@ -11,7 +11,7 @@ import Testing
     ) async throws -> RunResult {
         let directory = try TemporaryDirectory(prefix: "mneme-harness")
         var options = RunOptions(
-            workload: workload, faults: faults, seed: 7, directory: directory.path, executable: RealCluster.executable,
+            workload: workload, faults: faults, seed: 7, directory: directory.path, executable: MnemeProcess.executable,
             libraries: "")
         options.nodes = workload == "fleet" ? 1 : 3
         options.seconds = 6

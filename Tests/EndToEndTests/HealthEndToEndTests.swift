@@ -25,7 +25,7 @@ import Testing
             #expect(try await run("certs create --nodes a,b,c", fixture).isSuccess)
             let probePorts = [fixture.port(0), fixture.port(4), fixture.raftPort(4)]
             let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
-            func start(_ id: Int) throws -> ProcessFixture.Process {
+            func start(_ id: Int) throws -> MnemeProcess {
                 let tls = "--certs mneme-certs/node-\(id) --require-client-cert"
                 return try fixture.serve(id, "--no-embeddings \(tls) --probe-port \(probePorts[id - 1]) \(peers)")
             }
@@ -37,34 +37,34 @@ import Testing
                 return try await run("\(words) --certs mneme-certs/client-admin --endpoints \(endpoints)", fixture)
             }
             var nodes = [try start(1)]
-            try await fixture.until("the first node runs") { try await probe(1, "/livez").hasSuffix("200") }
+            try await until("the first node runs") { try await probe(1, "/livez").hasSuffix("200") }
             #expect(try await probe(1, "/readyz").hasSuffix(#""reason":"no_leader","status":"unavailable"}503"#))
             #expect(try await probe(1, "/cluster/v1/status").hasSuffix("404"))
             let anonymous = "--cacert mneme-certs/ca.crt https://\(fixture.http(1))"
             #expect(try await curl(anonymous + "/api/v1/memories", fixture) == "000")
 
             nodes += [try start(2), try start(3)]
-            try await fixture.until("all is well") { try await command("cluster status --check", [1, 2, 3]).isSuccess }
-            try await fixture.until("a probe passes") { try await probe(2, "/readyz").hasSuffix("200") }
+            try await until("all is well") { try await command("cluster status --check", [1, 2, 3]).isSuccess }
+            try await until("a probe passes") { try await probe(2, "/readyz").hasSuffix("200") }
             let status = try JSONValue.parse(Array(try await command("cluster status --json", [1]).text.utf8))
             let leader = status["nodes"]?.arrayValue?.first?["status"]?["leader_id"]?.integerValue ?? 1
             let (dead, follower) = (leader % 3 + 1, (leader + 1) % 3 + 1)
             nodes[dead - 1].child.send(SIGKILL)
             let summary = "node \(dead) is not responding; 2 of 3 voters are alive, and no more may fail"
             for id in [leader, follower] {
-                try await fixture.until("node \(id) knows") {
+                try await until("node \(id) knows") {
                     let (isSuccess, text) = try await command("cluster status --check", [id])
                     return !isSuccess && text.contains("degraded: " + summary) && !text.contains("WARNING: node")
                 }
             }
             let own = "--cert mneme-certs/client-admin/tls.crt --key mneme-certs/client-admin/tls.key"
-            try await fixture.until("the follower's metrics agree") {
+            try await until("the follower's metrics agree") {
                 let text = try await curl(
                     "\(own) --cacert mneme-certs/ca.crt https://\(fixture.http(follower))/metrics", fixture)
                 return text.contains("mneme_cluster_member_alive{node=\"\(follower)\",member=\"\(dead)\"} 0\n")
                     && text.contains("mneme_cluster_failures_tolerated{node=\"\(follower)\"} 0.0\n")
             }
-            try await fixture.until("the doctor has one finding") {
+            try await until("the doctor has one finding") {
                 let json = try JSONValue.parse(Array(try await command("doctor --json", [1, 2, 3]).text.utf8))
                 let found = (json["findings"]?.arrayValue ?? []).filter {
                     $0["level"] != "ok" && ["node", "cluster", "certificate"].contains($0["check"]?.stringValue ?? "")
@@ -73,10 +73,10 @@ import Testing
             }
 
             nodes[follower - 1].child.send(SIGKILL)
-            try await fixture.until("the probe fails") { try await probe(leader, "/readyz").contains("no_leader") }
+            try await until("the probe fails") { try await probe(leader, "/readyz").contains("no_leader") }
             #expect(try await probe(leader, "/livez").hasSuffix("200"))
             for words in ["list", "store -T t -c c"] {
-                try await fixture.until("\(words) gives the reason") {
+                try await until("\(words) gives the reason") {
                     try await command("\(words) --timeout 1", [leader]).text.contains("no leader is known")
                 }
             }
@@ -87,9 +87,9 @@ import Testing
         try await ProcessFixture.run { fixture in
             let node = try fixture.serve(1, "--no-embeddings --shutdown-delay 300")
             let url = "http://\(fixture.http(1))/readyz"
-            try await fixture.until("ready") { try await curl(url, fixture).hasSuffix("200") }
+            try await until("ready") { try await curl(url, fixture).hasSuffix("200") }
             node.child.send(SIGTERM)
-            try await fixture.until("not ready") { try await curl(url, fixture).contains(#""reason":"stopping""#) }
+            try await until("not ready") { try await curl(url, fixture).contains(#""reason":"stopping""#) }
             try await fixture.store(through: 1)
         }
     }

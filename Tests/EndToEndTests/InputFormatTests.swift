@@ -17,17 +17,10 @@ import Testing
         /// - Returns: The exit status and all output.
         func mneme(
             _ arguments: [String], zone: String = "UTC0", input: String = "/dev/null"
-        ) async throws -> (exit: ChildExit?, text: String) {
-            let output = directory.path + "/\(UUID().uuidString).log"
-            let child = try ChildProcess(
-                executable: "/bin/sh",
-                arguments: ["-c", "input=$1; shift; exec \"$0\" \"$@\" < \"$input\"", RealCluster.executable, input]
-                    + arguments,
-                outputPath: output,
-                environment: ["TZ": zone, "MNEME_ENDPOINTS": "\(node.client.endpoints[0])"])
-            let exit = await child.exited(within: .seconds(30))
-            if exit == nil { child.send(SIGKILL) }
-            return (exit, try String(contentsOfFile: output, encoding: .utf8))
+        ) async throws -> MnemeProcess.Result {
+            try await MnemeProcess.run(
+                [input] + arguments, shell: #"input=$1; shift; exec "$0" "$@" < "$input""#,
+                environment: ["TZ": zone, "MNEME_ENDPOINTS": "\(node.client.endpoints[0])"], seconds: 30)
         }
 
         func write(_ name: String, _ bytes: [UInt8]) throws -> String {

@@ -11,7 +11,7 @@ extension ProcessFixture {
     /// and print the text.
     fileprivate func shell(_ lines: String) async throws {
         let head = """
-            mneme() { '\(RealCluster.executable)' "$@"; }
+            mneme() { '\(MnemeProcess.executable)' "$@"; }
             fails() { words=$1; shift; if "$@" > said 2>&1; then return 1; fi; cat said; grep -q -- "$words" said; }
             export MNEME_ENDPOINTS=\(http(1)) MNEME_API_KEY=$(cat admin.key 2> /dev/null)
             export XDG_CONFIG_HOME="$PWD/config"
@@ -65,12 +65,12 @@ extension ProcessFixture {
             nodes[0].child.send(SIGKILL)
             _ = await nodes[0].ended()
             let again = try fixture.serve(1, "--require-keys")
-            try await fixture.until("node 1 is back") { again.text.contains("ready") }
+            try await until("node 1 is back") { again.text.contains("ready") }
             try await fixture.shell("mneme keys list | grep -c revoked | grep 2")
             let third = try fixture.serve(
                 3, "--require-keys --join \(fixture.http(1)) --raft-port \(fixture.raftPort(3))",
                 before: "export MNEME_API_KEY=$(cat admin.key); exec")
-            try await fixture.until("node 3 has joined") { third.text.contains("ready") }
+            try await until("node 3 has joined") { third.text.contains("ready") }
             try await fixture.shell("mneme list --endpoints \(fixture.http(3)) | grep open")
         }
     }
@@ -84,7 +84,7 @@ extension ProcessFixture {
             for command in ["keys create --agent ada --may admin > admin.key", "keys list"] {
                 let up = try fixture.mneme(
                     "cluster up --base-port \(base)", before: "export MNEME_EMBEDDINGS=off; exec")
-                try await fixture.until("the cluster is up") { up.text.contains("Ctrl-C stops") }
+                try await until("the cluster is up") { up.text.contains("Ctrl-C stops") }
                 try await fixture.shell("mneme \(command) --endpoints 127.0.0.1:\(base)")
                 up.child.send(SIGTERM)
                 _ = await up.ended()
@@ -96,7 +96,7 @@ extension ProcessFixture {
         try await ProcessFixture.run { fixture in
             try await fixture.shell("mneme certs create --nodes 127.0.0.1; mneme certs create --clients planner")
             let node = try fixture.serve(1, "--certs mneme-certs/node-1 --require-client-cert")
-            try await fixture.until("the node serves") { node.text.contains("ready") }
+            try await until("the node serves") { node.text.contains("ready") }
             try await fixture.shell(
                 """
                 mneme keys create --certs mneme-certs/node-1 --agent ada --may admin --certificate-name admin
@@ -149,7 +149,7 @@ extension ProcessFixture {
                 : > empty; fails 'empty is empty' $serve --api-key-file empty
                 printf 'a\nb\n' > two; fails 'two must hold one key' $serve --api-key-file two
                 fails 'neither an IP address' $serve --sync-from 127.0.0.1:9077
-                ln -s '\#(RealCluster.executable)' ai-memory
+                ln -s '\#(MnemeProcess.executable)' ai-memory
                 former() { env -u AI_MEMORY_NO_CONFIG HOME="$PWD" ./ai-memory ${serve#mneme} --require-keys; }
                 config=.config/ai-memory/config.toml
                 mkdir -p $config; fails 'may hold an api_key' former
@@ -157,7 +157,7 @@ extension ProcessFixture {
                 printf 'single\r\n' > admin.key
                 """#)
             let node = try fixture.serve(1, "--require-keys --api-key-file admin.key")
-            try await fixture.until("the node serves") { node.text.contains("ready") }
+            try await until("the node serves") { node.text.contains("ready") }
             try await fixture.shell(
                 #"""
                 if mneme keys create --agent ada --may admin >&- 2> said; then exit 1; fi

@@ -21,10 +21,10 @@ struct LeaseEndToEndTests {
                             return lease.token
                         }
                     })
-                try await real.until("\(name) waits") { try await real.client.leases().first?.waiting.last == name }
+                try await until("\(name) waits") { try await real.client.leases().first?.waiting.last == name }
             }
             waiters[1].cancel()
-            try await real.until("one waiter has left") { try await real.client.leases().first?.waiting.count == 2 }
+            try await until("one waiter has left") { try await real.client.leases().first?.waiting.count == 2 }
             try await real.cluster.kill(leader)
             #expect(try await real.client.leases().first?.waiting == ["ada", "bo"])
 

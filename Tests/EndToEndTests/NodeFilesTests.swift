@@ -46,10 +46,10 @@ import Testing
         unlink(database + "-sums")
         try FileManager.default.createDirectory(atPath: database + "-sums", withIntermediateDirectories: false)
         try await node.client.writeLarge(0..<10)
-        try await Storage.until("it warns") { try Storage.text(node.output).contains("cannot write \(database)-sums") }
+        try await until("it warns", seconds: 60) { node.process.text.contains("cannot write \(database)-sums") }
         try FileManager.default.removeItem(atPath: database + "-sums")
         try await node.client.writeLarge(10..<20)
-        try await Storage.until("the storage problem clears") {
+        try await until("the storage problem clears", seconds: 60) {
             try await node.client.storage()["problems"]?.arrayValue == []
         }
         try await node.client.expectLarge(0..<20)
@@ -61,13 +61,13 @@ import Testing
         for path in [state, home] {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
         }
-        let library = URL(fileURLWithPath: RealCluster.executable).deletingLastPathComponent().path + "/libDiskShim.so"
+        let library = URL(fileURLWithPath: MnemeProcess.executable).deletingLastPathComponent().path + "/libDiskShim.so"
         let node = try await start(environment: [
             "LD_PRELOAD": library, DISK_SHIM_DATA_VARIABLE: home, DISK_SHIM_STATE_VARIABLE: state,
         ])
         try await node.client.writeLarge(0..<10)
         // If creating a spare segment hit the quota first, writes would be rejected before any of them could wait.
-        try await Storage.until("the spare segments exist") {
+        try await until("the spare segments exist", seconds: 60) {
             let spares = try await node.client.storage()["parts"]?["spares"]
             guard let bytes = spares?["bytes"]?.integerValue, let budget = spares?["budget_bytes"]?.integerValue else {
                 return false
@@ -82,14 +82,14 @@ import Testing
             while count < 100, try await client.putLarge(count).status == 200 { count += 1 }
             return count
         }
-        try await Storage.until("apply waits") {
+        try await until("apply waits", seconds: 60) {
             let problems = try await node.client.storage()["problems"]?.text ?? ""
             return problems.contains("are waiting for disk space") && problems.contains("nearly full")
         }
         faults = disk_shim_faults()
         try #require(disk_shim_faults_write(state, &faults) == 0)
         try await node.client.expectLarge(0..<(try await writer.value))
-        try await Storage.until("a write is accepted") { try await node.client.putLarge(0).status == 200 }
+        try await until("a write is accepted", seconds: 60) { try await node.client.putLarge(0).status == 200 }
         await node.stop()
     }
 
@@ -106,7 +106,7 @@ import Testing
         }
         defer { writer.cancel() }
         var stuck: [UInt64] = []
-        try await Storage.until("apply hangs in a checkpoint") {
+        try await until("apply hangs in a checkpoint", seconds: 60) {
             let status = try await node.client.status(of: 0)
             if status.commitIndex > status.appliedIndex { stuck.append(status.appliedIndex) }
             return stuck.count { $0 == status.appliedIndex } > 5
@@ -121,7 +121,7 @@ import Testing
             let away = (try await real.leader() + 1) % 3
             try await real.client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
-            try await real.until("the leader notices that the node is down") {
+            try await until("the leader notices that the node is down") {
                 try await real.client.status(of: try await real.leader()).peers.contains {
                     $0.lastContactMilliseconds ?? 0 > 700
                 }
@@ -140,7 +140,7 @@ import Testing
             let log = try Storage.text(member.logPath)
             #expect(log.contains("page \(offset / 4_096 + 1) at byte \(offset / 4_096 * 4_096) in \(path)"), "\(log)")
             try await real.untilServing([away])
-            try await real.until("the node catches up from the third node") {
+            try await until("the node catches up from the third node") {
                 try await real.client.status(of: away).appliedIndex > 30
             }
         }
@@ -161,7 +161,7 @@ import Testing
             } else {
                 try Data(whole.reversed()).write(to: file)
             }
-            let inspection = try await Storage.command(["log", "inspect", data], in: directory.path)
+            let inspection = try await MnemeProcess.run(["log", "inspect", data])
             #expect(
                 inspection.exit == .code(1) && inspection.text.contains(name), "\(name): \(inspection.text.suffix(200))"
             )
@@ -170,7 +170,7 @@ import Testing
             #expect(served.exit == .code(1), "\(name)")
             try whole.write(to: file)
         }
-        #expect(try await Storage.command(["log", "inspect", data], in: directory.path).exit == .code(0))
+        #expect(try await MnemeProcess.run(["log", "inspect", data]).exit == .code(0))
     }
 
     @Test func `a path that is too long for SQLite is reported as such, even behind a symlink`() async throws {

@@ -2,22 +2,16 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
+import TestCertificates
 import Testing
 
 /// A temporary directory and free ports for `mneme` processes. They are started through a shell, so that a test can
 /// redirect their output, and are killed when the test ends.
 final class ProcessFixture {
-    struct Process {
-        var child: ChildProcess
-        var output: String
-        var text: String { String(decoding: FileManager.default.contents(atPath: output) ?? Data(), as: UTF8.self) }
-        func ended() async -> ChildExit? { await child.exited(within: .seconds(30)) }
-    }
-
     let path: String
     /// Node `n` has the HTTP port at `n`, and the Raft port at `5 + n`.
     private let ports: [Int]
-    private var children: [ChildProcess] = []
+    private var children: [MnemeProcess] = []
 
     private init(path: String) throws {
         self.path = path
@@ -25,11 +19,11 @@ final class ProcessFixture {
     }
 
     static func run(_ body: (ProcessFixture) async throws -> Void) async throws {
-        let directory = try TemporaryDirectory(prefix: "mneme-yard")
+        let directory = try TemporaryDirectory(prefix: "mneme-test")
         let fixture = try ProcessFixture(path: directory.path)
         var failure: (any Error)?
         do { try await body(fixture) } catch { failure = error }
-        for child in fixture.children where child.send(SIGKILL) { _ = await child.exited(within: .seconds(10)) }
+        for child in fixture.children { await child.kill() }
         try directory.remove()
         if let failure { throw failure }
     }
@@ -46,18 +40,15 @@ final class ProcessFixture {
     }
 
     /// - Parameter before: Shell text to put in front of the executable.
-    func mneme(_ words: String, before: String = "exec") throws -> Process {
-        let output = "\(path)/\(children.count).log"
-        let child = try ChildProcess(
-            executable: "/bin/sh",
-            arguments: ["-c", "cd \"$1\"; \(before) \"$0\" \(words)", RealCluster.executable, path],
-            outputPath: output)
-        children.append(child)
-        return Process(child: child, output: output)
+    func mneme(_ words: String, before: String = "exec") throws -> MnemeProcess {
+        let process = try MnemeProcess(
+            [path], output: "\(path)/\(children.count).log", shell: "cd \"$1\"; \(before) \"$0\" \(words)")
+        children.append(process)
+        return process
     }
 
     @discardableResult
-    func serve(_ node: Int, _ words: String = "", before: String = "exec") throws -> Process {
+    func serve(_ node: Int, _ words: String = "", before: String = "exec") throws -> MnemeProcess {
         try mneme(
             "serve --exit-with-parent --segment-bytes 9437184 --data-dir n\(node) --port \(port(node)) \(words)",
             before: before)
@@ -67,11 +58,10 @@ final class ProcessFixture {
         _ = try await client(node).store(StoreRequest(title: "title", content: SingleNode.noise(4_000)))
     }
 
-    func until(_ what: String, _ holds: () async throws -> Bool) async throws {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while try await !holds() {
-            try #require(ContinuousClock.now < deadline, "not within 30 s: \(what)")
-            try await Task.sleep(for: .milliseconds(50))
-        }
+    /// Returns the files at or below these paths that contain any of the texts, in upper or lower case.
+    func files(containing texts: [String], in paths: String...) async throws -> [Substring] {
+        let grep = try await Tool.run("grep", ["-rlaiF"] + texts.flatMap { ["-e", $0] } + paths, seconds: 30, in: path)
+        try #require(grep.status == 0 || grep.status == 1, "\(grep.errors)")
+        return grep.output.split(separator: "\n")
     }
 }

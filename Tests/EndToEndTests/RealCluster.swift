@@ -11,14 +11,6 @@ struct RealCluster {
     let client: MemoryClient
     private let directory: TemporaryDirectory
 
-    /// The `mneme` executable built next to this test program. Nodes run without an embedding model, even if one is
-    /// installed, unless a test configures one.
-    static let executable: String = {
-        setenv("MNEME_EMBEDDINGS", "off", 1)
-        return URL(fileURLWithPath: SystemText.ownExecutable()).deletingLastPathComponent()
-            .appendingPathComponent("mneme").path
-    }()
-
     static func run(
         nodes: Int, joiners: Int = 0, serveArguments: [String] = [], prepare: (ClusterLayout) throws -> Void = { _ in },
         _ body: (RealCluster) async throws -> Void
@@ -30,7 +22,7 @@ struct RealCluster {
         let smallLog = serveArguments.contains("--segment-bytes") ? [] : RestoreFixture.segmentArguments
         layout.serveArguments = smallLog + serveArguments
         let real = RealCluster(
-            cluster: LocalCluster(layout: layout, executable: executable),
+            cluster: LocalCluster(layout: layout, executable: MnemeProcess.executable),
             client: MemoryClient(endpoints: layout.endpoints), directory: directory)
         do {
             try prepare(layout)
@@ -59,18 +51,6 @@ struct RealCluster {
                     return false
                 }
             }
-        }
-    }
-
-    /// Polls every 50 ms for at most 30 s, because other processes can only be observed through their API.
-    func until(_ what: String, _ holds: () async throws -> Bool) async throws {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while try await !holds() {
-            guard ContinuousClock.now < deadline else {
-                Issue.record("not within 30 s: \(what)")
-                throw CancellationError()
-            }
-            try await Task.sleep(for: .milliseconds(50))
         }
     }
 

@@ -2,39 +2,68 @@ import Testing
 
 /// `mneme records` on real nodes, with an erasure, a backup and an export.
 @Suite struct RecordsCommandTests {
-    @Test func `records survive a backup and an export, and erased ones are in no file`() async throws {
-        try await ProcessFixture.run { fixture in
-            let at = (1...3).map { "--endpoints \(fixture.http($0))" }
-            try await fixture.startNode(1)
-            let value = #"{"b":1.0, "a":1180591620717411303424}"#
-            try await fixture.expect(0, "records put users/ann settings '\(value)' --text lantern \(at[0])")
-            let filter = #"{"a":1180591620717411303424}"#
-            try await fixture.expect(0, "records list --filter '\(filter)' \(at[0])", says: "settings")
-            try await fixture.expect(1, "records put users/ann settings 1 --if-absent \(at[0])")
-            try await fixture.expect(0, #"records put '["a/b"]' Quokka '"Quokka"' --text Quokka "# + at[0])
-            try await fixture.expect(0, "records list \(at[0])", says: #"["a/b"]"#, "users/ann")
-            try await fixture.expect(0, #"records delete '["a/b"]' Quokka "# + at[0])
-            let search = "exec grep -rlai uokka n1 after.tar -s #"
-            #expect(await Self.output(of: try fixture.mneme("", before: search)) != "")
-            try await fixture.expect(0, #"records erase '["a/b"]' Quokka --yes "# + at[0], says: "erased:")
-            try await fixture.expect(0, "backup after.tar \(at[0])")
-            #expect(await Self.output(of: try fixture.mneme("", before: search)) == "")
+    /// Its key order, blank and numbers would all change if it were parsed and written again.
+    private static let value = #"{"b":1.0, "a":1180591620717411303424}"#
 
-            try await fixture.expect(0, "restore --from after.tar --data-dir n2 " + ProcessFixture.smallLog)
-            try await fixture.expect(0, "export \(at[0]) > export.json")
-            for node in 2...3 { try await fixture.startNode(node) }
-            try await fixture.expect(0, "import export.json \(at[2])", says: "records: created 1")
-            for endpoint in at.dropFirst() {
-                try await fixture.expect(0, "records get users/ann settings \(endpoint)", says: value)
-                try await fixture.expect(0, "records list --query lantern \(endpoint)", says: "settings")
-                try await fixture.expect(
-                    0, "records spaces --json \(endpoint)", says: #"[{"count":1,"space":["users","ann"]}]"#)
-            }
+    /// Starts node 1 with two records, and passes the flag that selects it.
+    private func withRecords(_ body: (ProcessFixture, String) async throws -> Void) async throws {
+        try await ProcessFixture.run { fixture in
+            let at = "--endpoints \(fixture.http(1))"
+            try await fixture.startNode(1)
+            try await fixture.expect(0, "records put users/ann settings '\(Self.value)' --text lantern \(at)")
+            try await fixture.expect(0, #"records put '["a/b"]' Quokka '"Quokka"' --text Quokka "# + at)
+            try await body(fixture, at)
         }
     }
 
-    private static func output(of process: ProcessFixture.Process) async -> String {
-        _ = await process.ended()
-        return process.text
+    private func eraseSecondRecord(_ fixture: ProcessFixture, _ at: String) async throws {
+        try await fixture.expect(0, #"records erase '["a/b"]' Quokka --yes "# + at, says: "erased:")
+    }
+
+    private func expectOnlyFirstRecord(on node: Int, _ fixture: ProcessFixture) async throws {
+        let at = "--endpoints \(fixture.http(node))"
+        try await fixture.expect(0, "records get users/ann settings \(at)", says: Self.value)
+        try await fixture.expect(0, "records list --query lantern \(at)", says: "settings")
+        try await fixture.expect(0, "records spaces --json \(at)", says: #"[{"count":1,"space":["users","ann"]}]"#)
+    }
+
+    @Test func `records are listed, filtered and written conditionally`() async throws {
+        try await withRecords { fixture, at in
+            try await fixture.expect(0, "records list \(at)", says: #"["a/b"]"#, "users/ann")
+            try await fixture.expect(
+                0, #"records list --filter '{"a":1180591620717411303424}' "# + at, says: "settings")
+            try await fixture.expect(1, "records put users/ann settings 1 --if-absent \(at)")
+            try await fixture.expect(0, "records get users/ann settings \(at)", says: Self.value)
+        }
+    }
+
+    @Test func `a deleted record that is erased is in no file and no later backup`() async throws {
+        try await withRecords { fixture, at in
+            try await fixture.expect(0, #"records delete '["a/b"]' Quokka "# + at)
+            #expect(try await fixture.files(containing: ["uokka"], in: "n1") != [])
+            try await eraseSecondRecord(fixture, at)
+            try await fixture.expect(0, "backup after.tar \(at)")
+            #expect(try await fixture.files(containing: ["uokka"], in: "n1", "after.tar") == [])
+        }
+    }
+
+    @Test func `a restored backup has the records that were not erased`() async throws {
+        try await withRecords { fixture, at in
+            try await eraseSecondRecord(fixture, at)
+            try await fixture.expect(0, "backup after.tar \(at)")
+            try await fixture.expect(0, "restore --from after.tar --data-dir n2 " + ProcessFixture.smallLog)
+            try await fixture.startNode(2)
+            try await expectOnlyFirstRecord(on: 2, fixture)
+        }
+    }
+
+    @Test func `an imported export has the records that were not erased`() async throws {
+        try await withRecords { fixture, at in
+            try await eraseSecondRecord(fixture, at)
+            try await fixture.expect(0, "export \(at) > export.json")
+            try await fixture.startNode(2)
+            try await fixture.expect(0, "import export.json --endpoints \(fixture.http(2))", says: "records: created 1")
+            try await expectOnlyFirstRecord(on: 2, fixture)
+        }
     }
 }

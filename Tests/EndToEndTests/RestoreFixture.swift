@@ -36,16 +36,10 @@ struct RestoreFixture {
     ///   - launcher: A command prefix that runs the program as another user.
     static func mneme(
         _ arguments: [String], in directory: String? = nil, launcher: [String] = []
-    ) async throws -> SingleNode.ProcessResult {
-        let output = try TemporaryDirectory(prefix: "mneme-restore-output")
-        let path = output.path + "/output"
-        let words = ["-c", "cd \"$0\" && exec \"$@\"", directory ?? "."] + launcher + [RealCluster.executable]
-        let child = try ChildProcess(executable: "/bin/sh", arguments: words + arguments, outputPath: path)
-        let exit = await child.exited(within: .seconds(60))
-        if exit == nil { child.send(SIGKILL) }
-        let text = try String(contentsOfFile: path, encoding: .utf8)
-        try output.remove()
-        return SingleNode.ProcessResult(exit: exit, text: text)
+    ) async throws -> MnemeProcess.Result {
+        try await MnemeProcess.run(
+            [directory ?? "."] + launcher + [MnemeProcess.executable] + arguments,
+            shell: #"cd "$1" && shift && exec "$@""#)
     }
 
     /// Restores to `target`, passed verbatim, then starts a node on `served` and checks that it has all memories and

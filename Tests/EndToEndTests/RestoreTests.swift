@@ -10,7 +10,7 @@ import Testing
 @Suite(.serialized) struct RestoreTests {
     private static let segmentArguments = ["--segment-bytes", "16777216"]
 
-    private func mneme(_ arguments: [String]) async throws -> SingleNode.ProcessResult {
+    private func mneme(_ arguments: [String]) async throws -> MnemeProcess.Result {
         try await RestoreFixture.mneme(arguments)
     }
 
@@ -44,7 +44,7 @@ import Testing
             let joined = try await SingleNode.start(
                 data: target + "-2", output: target + "-2.log",
                 Self.segmentArguments + ["--join", "http://\(node.client.endpoints[0])", "--raft-port", "\(ports[1])"])
-            try await real.until("the new node has everything") {
+            try await until("the new node has everything") {
                 try await joined.client.status(of: 0).appliedIndex >= status.appliedIndex
             }
             let endpoints = node.client.endpoints + joined.client.endpoints

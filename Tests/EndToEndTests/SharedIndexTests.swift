@@ -10,7 +10,8 @@ import Testing
         let log = directory.path + "/output"
         let child = try ChildProcess(
             executable: "python3", arguments: ["-B", script], outputPath: log,
-            environment: ["MNEME_BUILD": URL(fileURLWithPath: RealCluster.executable).deletingLastPathComponent().path])
+            environment: ["MNEME_BUILD": URL(fileURLWithPath: MnemeProcess.executable).deletingLastPathComponent().path]
+        )
         // SIGINT lets the script stop its servers.
         defer { child.send(SIGINT) }
         let exit = await child.exited(within: .seconds(300))

@@ -10,13 +10,7 @@ import Testing
 ///
 /// Call `stop()` so that the process is not left running.
 struct SingleNode {
-    struct ProcessResult {
-        var exit: ChildExit?
-        var text: String
-    }
-
-    let child: ChildProcess
-    let output: String
+    let process: MnemeProcess
     let client: MemoryClient
 
     /// Starts a node on a free port and waits until it serves, for at most 30 s.
@@ -27,71 +21,30 @@ struct SingleNode {
         data: String, output: String, openFilesMax: Int? = nil, environment: [String: String] = [:],
         _ words: [String] = []
     ) async throws -> SingleNode {
-        let arguments = ["serve", "--exit-with-parent", "--data-dir", data, "--port", "0"] + words
-        let child: ChildProcess
-        if let openFilesMax {
-            child = try ChildProcess(
-                executable: "/bin/sh",
-                arguments: ["-c", "ulimit -n \(openFilesMax) && exec \"$0\" \"$@\"", RealCluster.executable]
-                    + arguments,
-                outputPath: output)
-        } else {
-            child = try ChildProcess(
-                executable: RealCluster.executable, arguments: arguments, outputPath: output, environment: environment)
-        }
-        let deadline = ContinuousClock.now + .seconds(30)
-        while ContinuousClock.now < deadline, child.exit == nil {
-            if let port = try port(in: output) {
-                let client = MemoryClient(endpoints: [Endpoint(host: "127.0.0.1", port: port)])
-                return SingleNode(child: child, output: output, client: client)
-            }
-            try await Task.sleep(for: .milliseconds(20))
-        }
-        child.send(SIGKILL)
-        _ = await child.exited(within: .seconds(10))
-        Issue.record("the node did not serve: \(try String(contentsOfFile: output, encoding: .utf8))")
-        throw CancellationError()
+        let process = try MnemeProcess(
+            serve(data) + words, output: output, shell: openFilesMax.map { "ulimit -n \($0) && exec \"$0\" \"$@\"" },
+            environment: environment)
+        try await process.untilReady()
+        let port = process.text.firstMatch(of: #/ready: https?://127\.0\.0\.1:(\d+) /#).flatMap { Int($0.1) }
+        let endpoint = Endpoint(host: "127.0.0.1", port: try #require(port))
+        return SingleNode(process: process, client: MemoryClient(endpoints: [endpoint]))
     }
 
     /// Runs a node that is expected to exit by itself within 30 s.
-    static func runUntilExit(data: String, output: String, _ words: [String]) async throws -> ProcessResult {
-        let child = try ChildProcess(
-            executable: RealCluster.executable,
-            arguments: ["serve", "--exit-with-parent", "--data-dir", data, "--port", "0"] + words, outputPath: output)
-        return try await result(of: child, output: output)
+    static func runUntilExit(data: String, output: String, _ words: [String]) async throws -> MnemeProcess.Result {
+        try await MnemeProcess(serve(data) + words, output: output).result()
     }
 
-    private static func result(of child: ChildProcess, output: String) async throws -> ProcessResult {
-        let exit = await child.exited(within: .seconds(30))
-        if exit == nil {
-            child.send(SIGKILL)
-            _ = await child.exited(within: .seconds(10))
-        }
-        return ProcessResult(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
+    private static func serve(_ data: String) -> [String] {
+        ["serve", "--exit-with-parent", "--data-dir", data, "--port", "0"]
     }
 
-    /// Reads the port from the node's ready line: `mneme: node 1 ready: http://HOST:PORT (raft …)`.
-    private static func port(in output: String) throws -> Int? {
-        guard FileManager.default.fileExists(atPath: output) else { return nil }
-        let text = try String(contentsOfFile: output, encoding: .utf8)
-        let marks = ["ready: http://127.0.0.1:", "ready: https://127.0.0.1:"]
-        guard let mark = marks.lazy.compactMap({ text.range(of: $0) }).first else { return nil }
-        let digits = text[mark.upperBound...].prefix { $0.isNumber }
-        guard text[digits.endIndex...].hasPrefix(" ") else { return nil }
-        return Int(digits)
-    }
-
-    /// Waits for the node to exit by itself.
-    func ended() async throws -> ProcessResult { try await SingleNode.result(of: child, output: output) }
+    var child: ChildProcess { process.child }
 
     /// Sends SIGTERM and fails the test if the node is still running after 20 s.
     func stop() async {
         child.send(SIGTERM)
-        if await child.exited(within: .seconds(20)) == nil {
-            Issue.record("the node did not stop within 20 s of SIGTERM")
-            child.send(SIGKILL)
-            _ = await child.exited(within: .seconds(10))
-        }
+        #expect(await process.result(seconds: 20).exit != nil, "the node did not stop within 20 s of SIGTERM")
     }
 
     /// Stores one memory with `contentBytes` of random content.

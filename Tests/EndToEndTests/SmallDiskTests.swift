@@ -18,12 +18,11 @@ import Testing
             for index in 0..<3 { try disks[index].resize(mebibytes: index == away ? 40 : 60) }
             _ = try real.cluster.start(away)
             func untilShown(_ words: String, _ kind: String, on index: Int) async throws {
-                try await Storage.until(words) { try Storage.text(members[index].logPath).contains(words) }
+                try await until(words, seconds: 60) { try Storage.text(members[index].logPath).contains(words) }
                 let metrics = try await client.fetched("/metrics", from: index).bodyText
                 #expect(metrics.contains("mneme_storage_problem{node=\"\(index + 1)\",kind=\"\(kind)\"} 1"))
-                let status = try await Storage.command(
-                    ["cluster", "status", "--endpoints", "http://\(members[index].endpoint)"],
-                    in: members[index].directory)
+                let status = try await MnemeProcess.run(
+                    ["cluster", "status", "--endpoints", "http://\(members[index].endpoint)"])
                 #expect(status.text.contains("WARNING: node \(index + 1): \(words)"), "\(status.text)")
                 try await client.writeLarge(0..<10, to: leader)
             }
@@ -33,11 +32,11 @@ import Testing
             for index in 0..<3 where index != away { try disks[index].resize(mebibytes: 90) }
             try await untilShown("a snapshot was rejected", "snapshot_in", on: away)
             try disks[away].resize(mebibytes: 90)
-            try await Storage.until("it is installed") { try await client.status(of: away).appliedIndex > 420 }
+            try await until("it is installed", seconds: 60) { try await client.status(of: away).appliedIndex > 420 }
             try await client.expectLarge(390..<400, from: away)
             // A node checks its free space once a second.
             for index in 0..<3 {
-                try await Storage.until("node \(index + 1) has no problem left") {
+                try await until("node \(index + 1) has no problem left", seconds: 60) {
                     try await client.storage(of: index)["problems"]?.arrayValue == []
                 }
             }
@@ -60,7 +59,7 @@ import Testing
                 }
             }
             await node.stop()
-            #expect(try Storage.text(node.output).contains("storage budget for 80 MiB of disk space: database 0 of"))
+            #expect(node.process.text.contains("storage budget for 80 MiB of disk space: database 0 of"))
         }
     }
 
@@ -75,12 +74,12 @@ import Testing
             try await node.client.expectLarge(0..<count)
             #expect(try await node.client.storage()["problems"]?.text.contains("nearly full") == true)
             node.child.send(SIGKILL)
-            #expect(try await node.ended().exit == .signal(SIGKILL))
+            #expect(await node.process.result().exit == .signal(SIGKILL))
             try disk.fill()
             node = try await SingleNode.start(data: disk.path, output: outputs + "/second.log", words)
             try await node.client.expectLarge(0..<count)
             try FileManager.default.removeItem(atPath: disk.path + "/ballast")
-            try await Storage.until("a write is accepted") { try await node.client.putLarge(count).status == 200 }
+            try await until("a write is accepted", seconds: 60) { try await node.client.putLarge(count).status == 200 }
             await node.stop()
         }
     }
@@ -95,7 +94,7 @@ import Testing
             let leader = try await real.leader()
             try await real.cluster.kill(leader)
             for index in 0..<3 where index != leader {
-                try await Storage.until("a read is answered") {
+                try await until("a read is answered", seconds: 60) {
                     try await real.client.fetched("/cluster/v1/registers/r2", from: index).status == 200
                 }
             }
@@ -108,10 +107,9 @@ import Testing
             let index = (leader + 1) % 3
             let member = real.cluster.layout.members[index]
             try await real.client.writeLarge(0..<3, to: index)
-            func recover(from endpoint: Endpoint) async throws -> SingleNode.ProcessResult {
-                try await Storage.command(
-                    ["recover", "--from-peers", "http://\(endpoint)", "--data-dir", member.dataDirectory],
-                    in: member.directory)
+            func recover(from endpoint: Endpoint) async throws -> MnemeProcess.Result {
+                try await MnemeProcess.run(
+                    ["recover", "--from-peers", "http://\(endpoint)", "--data-dir", member.dataDirectory])
             }
             #expect(try await recover(from: real.cluster.endpoints[leader]).text.contains("a node is running on"))
             #expect(try await real.client.members(first: leader).members.count == 3)
@@ -126,7 +124,7 @@ import Testing
             #expect(
                 try FileManager.default.contentsOfDirectory(atPath: disks[index].path).sorted() == ["damaged-1", "log"])
             let node = try await SingleNode.start(data: member.dataDirectory, output: member.directory + "/new.log")
-            try await real.until("the new node votes") {
+            try await until("the new node votes") {
                 try await real.client.members(first: leader).member(4)?.role == "voter"
             }
             try await node.client.expectLarge(0..<3)

@@ -6,46 +6,18 @@ import Testing
 
 /// The errors with which `mneme serve` refuses to start. A refused start must not change any file.
 @Suite(.serialized) struct StartupErrorTests {
-    private struct ProcessResult {
-        var exit: ChildExit?
-        var text: String
-    }
-
     /// Runs a node that is expected to exit by itself.
-    private func serve(_ words: [String], output: String) async throws -> ProcessResult {
-        let child = try ChildProcess(
-            executable: RealCluster.executable, arguments: ["serve", "--exit-with-parent"] + words, outputPath: output)
-        let exit = await child.exited(within: .seconds(30))
-        if exit == nil {
-            child.send(SIGKILL)
-            _ = await child.exited(within: .seconds(10))
-        }
-        return ProcessResult(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
+    private func serve(_ words: [String], output: String) async throws -> MnemeProcess.Result {
+        try await MnemeProcess(["serve", "--exit-with-parent"] + words, output: output).result()
     }
 
     /// Starts a real node, writes a memory, stops the node, and returns its data directory.
     private func usedDirectory(_ root: String) async throws -> String {
         let data = root + "/data"
-        let output = root + "/first.log"
-        let child = try ChildProcess(
-            executable: RealCluster.executable,
-            arguments: [
-                "serve", "--exit-with-parent", "--data-dir", data, "--port", "0", "--segment-bytes", "16777216",
-            ],
-            outputPath: output)
-        let deadline = ContinuousClock.now + .seconds(30)
-        var port: Int?
-        while port == nil, ContinuousClock.now < deadline {
-            try await Task.sleep(for: .milliseconds(50))
-            guard FileManager.default.fileExists(atPath: output) else { continue }
-            let text = try String(contentsOfFile: output, encoding: .utf8)
-            port = text.firstMatch(of: #/ready: http://127\.0\.0\.1:(\d+) /#).flatMap { Int($0.1) }
-        }
+        let node = try await SingleNode.start(data: data, output: root + "/first.log", RestoreFixture.segmentArguments)
         // A node is ready before its first log record is written, so only a write shows that the log has one.
-        let client = MemoryClient(endpoints: [Endpoint(host: "127.0.0.1", port: try #require(port))])
-        _ = try await client.store(StoreRequest(title: "first", content: "written before the node stops"))
-        child.send(SIGTERM)
-        #expect(await child.exited(within: .seconds(20)) != nil, "a node stops within 20 s of SIGTERM")
+        _ = try await node.client.store(StoreRequest(title: "first", content: "written before the node stops"))
+        await node.stop()
         return data
     }
 
@@ -116,15 +88,9 @@ import Testing
 
     @Test func `an open file limit that is too low is reported with its value`() async throws {
         try await withDirectory { root in
-            let few = try ChildProcess(
-                executable: "/bin/sh",
-                arguments: [
-                    "-c", "ulimit -n 200; exec \"$0\" serve --data-dir \"$1\" --port 0", RealCluster.executable,
-                    root + "/few",
-                ], outputPath: root + "/few.log")
-            #expect(await few.exited(within: .seconds(30)) == .code(1))
-            let text = try String(contentsOfFile: root + "/few.log", encoding: .utf8)
-            #expect(text.contains("the open file limit is 200"), "\(text)")
+            let (exit, text) = try await MnemeProcess.run(
+                ["serve", "--data-dir", root + "/few", "--port", "0"], shell: #"ulimit -n 200; exec "$0" "$@""#)
+            #expect(exit == .code(1) && text.contains("the open file limit is 200"), "\(text)")
         }
     }
 

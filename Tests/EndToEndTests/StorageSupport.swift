@@ -13,25 +13,7 @@ enum Storage {
 
     static func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + noise }
 
-    /// Polls every 50 ms for at most a minute.
-    static func until(_ what: String, _ holds: () async throws -> Bool) async throws {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while try await !holds() {
-            try #require(ContinuousClock.now < deadline, "not within a minute: \(what)")
-            try await Task.sleep(for: .milliseconds(50))
-        }
-    }
-
     static func text(_ path: String) throws -> String { try String(contentsOfFile: path, encoding: .utf8) }
-
-    /// Runs a `mneme` command to completion.
-    static func command(_ words: [String], in directory: String) async throws -> SingleNode.ProcessResult {
-        let output = "\(directory)/\(UUID().uuidString).log"
-        let child = try ChildProcess(executable: RealCluster.executable, arguments: words, outputPath: output)
-        let exit = await child.exited(within: .seconds(60))
-        if exit == nil { child.send(SIGKILL) }
-        return SingleNode.ProcessResult(exit: exit, text: try text(output))
-    }
 }
 
 extension MemoryClient {
@@ -49,7 +31,7 @@ extension MemoryClient {
     /// Writes registers of 60 KB. Retries through elections, but fails if a write is rejected for lack of disk space.
     nonisolated func writeLarge(_ numbers: Range<Int>, keyCount: Int = .max, to index: Int = 0) async throws {
         for number in numbers {
-            try await Storage.until("register \(number) is written") {
+            try await until("register \(number) is written", seconds: 60) {
                 let reply = try await putLarge(number, key: number % keyCount, to: index)
                 try #require(!reply.bodyText.contains("nearly full"), "\(number): \(reply.bodyText)")
                 return reply.status == 200

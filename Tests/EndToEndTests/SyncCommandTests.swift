@@ -11,15 +11,6 @@ import Testing
 
 /// `mneme sync` and `mneme sync-daemon` as processes: flags, messages and exit codes.
 @Suite(.serialized) struct SyncCommandTests {
-    private static func run(_ arguments: [String], _ directory: TemporaryDirectory) async throws -> (ChildExit?, String)
-    {
-        let output = directory.path + "/\(UUID().uuidString).log"
-        let child = try ChildProcess(executable: RealCluster.executable, arguments: arguments, outputPath: output)
-        let exit = await child.exited(within: .seconds(30))
-        if exit == nil { child.send(SIGKILL) }
-        return (exit, try String(contentsOfFile: output, encoding: .utf8))
-    }
-
     @Test func `invalid flags give the messages and exit codes of v0.6.3`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
         let state = ["--state", directory.path + "/s"]
@@ -35,7 +26,7 @@ import Testing
             (["sync", "/nowhere"], 1, "cannot open /nowhere"),
         ]
         for (arguments, code, words) in cases {
-            let (exit, text) = try await Self.run(arguments, directory)
+            let (exit, text) = try await MnemeProcess.run(arguments)
             #expect(
                 exit == .code(code) && text.contains(words), "\(arguments): \(String(describing: exit)) \(text)")
         }
@@ -52,14 +43,14 @@ import Testing
             fixture.peer.inject(PeerFault(.error, times: 1))
             let output = directory.path + "/daemon.log"
             let child = try ChildProcess(
-                executable: RealCluster.executable,
+                executable: MnemeProcess.executable,
                 arguments: [
                     "sync-daemon", "--peers", "\(hung.url),\(fixture.peer.url)", "--interval", "1", "--state",
                     directory.path + "/state", "--endpoints", "\(fixture.real.client.endpoints[0])",
                 ], outputPath: output)
-            try await fixture.real.until("the row is there") { fixture.peer.titles == ["ours"] }
+            try await until("the row is there") { fixture.peer.titles == ["ours"] }
             // The row arrives during a cycle, but the daemon logs only when the cycle ends.
-            try await fixture.real.until("the daemon says that the peer works again") {
+            try await until("the daemon says that the peer works again") {
                 try String(contentsOfFile: output, encoding: .utf8).contains("sync has recovered")
             }
             child.send(SIGTERM)

@@ -68,7 +68,7 @@ import Testing
             #expect(try await patient.cycle().pulled == 1)
             try fixture.peer.insertRow("older", "imported too", at: early)
             // The pause between full passes is twenty times the duration of the last one.
-            try await fixture.real.until("the next full pass runs") { try await patient.cycle().pulled == 1 }
+            try await until("the next full pass runs") { try await patient.cycle().pulled == 1 }
             #expect(try await fixture.titles() == ["first", "slow", "imported", "imported too"])
         }
     }

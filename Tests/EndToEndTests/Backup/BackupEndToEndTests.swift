@@ -30,18 +30,18 @@ import Testing
                     }
                 }
                 defer { for writer in writers { writer.cancel() } }
-                try await real.until("some memories are written") { ledger.all.count >= 40 }
+                try await until("some memories are written") { ledger.all.count >= 40 }
                 // The follower lags when the backup is requested, so the backup is complete only if it waits on a read
                 // barrier.
                 real.cluster.child(follower)?.send(SIGSTOP)
                 let count = ledger.all.count
-                try await real.until("the follower has missed some writes") { ledger.all.count >= count + 40 }
+                try await until("the follower has missed some writes") { ledger.all.count >= count + 40 }
                 before = ledger.all
                 real.cluster.child(follower)?.send(SIGCONT)
                 let output = try await fixture.expect(
                     0, "backup 'my backup.tar' --json --endpoints \(real.client.endpoints[follower])")
                 index = UInt64(try #require(try JSONValue.parse(output)["index"]?.integerValue))
-                try await real.until("more writes are acknowledged") { ledger.all.count > before.count + 8 }
+                try await until("more writes are acknowledged") { ledger.all.count > before.count + 8 }
             }
             try await fixture.expect(0, "backup verify 'my backup.tar'", says: "is valid", "at index \(index)")
             #expect(try fixture.names() == ["my backup.tar"])
@@ -111,7 +111,7 @@ import Testing
             try fixture.serve(
                 3, "--join \(fixture.http(2)) --raft-port \(fixture.raftPort(3))",
                 before: "MNEME_API_KEY=$(cat admin.key) exec")
-            try await fixture.until("the new node has the memory") {
+            try await until("the new node has the memory") {
                 let listed = try fixture.mneme("list --consistency stale --endpoints \(fixture.http(3)) \(admin)")
                 return await listed.ended() == .code(0) && listed.text.contains("Day")
             }
@@ -191,7 +191,7 @@ import Testing
             try await fixture.expect(1, "backup b.tar --force --endpoints \(dying.endpoint)")
             #expect(try fixture.bytes("b.tar") == whole)
             let stopped = try fixture.mneme("backup out --endpoints \(silent.endpoint)")
-            try await fixture.until("half is written") {
+            try await until("half is written") {
                 try fixture.names(in: "out").contains { try fixture.bytes("out/\($0)").count == half.count }
             }
             stopped.child.send(SIGINT)
@@ -201,7 +201,7 @@ import Testing
             try await fixture.expect(
                 0, "backup out --endpoints \(dying.endpoint),\(fixture.http(1))", says: "trying the next node")
             try await fixture.expect(0, "backup verify out/mneme-*Z-mneme.tar")
-            try await fixture.until("the node has removed its copy") {
+            try await until("the node has removed its copy") {
                 try fixture.names(in: "n1/store") == ["CURRENT", "generation-1"]
             }
         }

@@ -24,12 +24,9 @@ extension ProcessFixture {
 
     /// Starts a node and waits until it listens.
     @discardableResult
-    func startNode(_ node: Int, _ words: String = "") async throws -> Process {
+    func startNode(_ node: Int, _ words: String = "") async throws -> MnemeProcess {
         let process = try serve(node, words)
-        try await until("node \(node) listens") {
-            try #require(process.child.exit == nil, "\(process.text)")
-            return process.text.contains(" ready: ")
-        }
+        try await process.untilReady()
         return process
     }
 

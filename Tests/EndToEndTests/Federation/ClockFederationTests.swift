@@ -10,7 +10,7 @@ import Testing
 /// Federated stores that write the same titles while their clocks are an hour apart.
 @Suite(.serialized) struct ClockFederationTests {
     /// The preloaded shim that offsets a node's clock.
-    private static let library = URL(fileURLWithPath: RealCluster.executable).deletingLastPathComponent()
+    private static let library = URL(fileURLWithPath: MnemeProcess.executable).deletingLastPathComponent()
         .appendingPathComponent("libClockShim.so").path
 
     /// Starts a standalone node whose clock is offset by `clockSeconds`.

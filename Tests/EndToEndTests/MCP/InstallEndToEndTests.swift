@@ -11,7 +11,7 @@ import Testing
         let head = """
             for name in $(env | grep -Eo '^(MNEME|XDG|CLAUDE|CODEX|GEMINI|SSH|WSL|VSCODE)_[A-Z_]*'); do unset $name; done
             export HOME="$PWD" MNEME_EMBEDDINGS=off MNEME_IDLE_SECONDS=20
-            mneme() { '\(RealCluster.executable)' "$@"; }
+            mneme() { '\(MnemeProcess.executable)' "$@"; }
             says() { words=$1; shift; "$@" > said 2>&1 || true; cat said; grep -q -- "$words" said; }
             lacks() { if grep -- "$@"; then return 1; fi; }
             trap 'mneme personal stop' EXIT
@@ -85,7 +85,7 @@ import Testing
                 says shared mneme mcp < call
                 says 'invalid API key' mneme list --endpoints \(fixture.http(1))
                 says 'no connection is named' mneme list --connection sever
-                '\(RealCluster.executable)' console --port \(fixture.port(2)) > url & console=$!
+                '\(MnemeProcess.executable)' console --port \(fixture.port(2)) > url & console=$!
                 trap 'kill $console' EXIT
                 until test -s url; do kill -0 $console; sleep 0.1; done
                 says shared curl -s -H "X-API-Key: $(cut -d= -f2 url)" \(fixture.http(2))/api/v1/memories

@@ -24,26 +24,18 @@ struct TestUser {
         try directory.remove()
     }
 
-    func node(generation: Int = 1, executable: String = RealCluster.executable) -> PersonalNode {
+    func node(generation: Int = 1, executable: String = MnemeProcess.executable) -> PersonalNode {
         PersonalNode(.standard(["HOME": home]), build: .init(generation: generation, executable: executable))
     }
 
     func agent(
-        _ words: [String] = [RealCluster.executable, "mcp"], _ more: [String: String] = [:]
+        _ words: [String] = [MnemeProcess.executable, "mcp"], _ more: [String: String] = [:]
     ) throws -> AgentProcess {
         try AgentProcess(words, environment: AgentProcess.environment(home: home).merging(more) { $1 }, log: log)
     }
 
     func processID() async throws -> pid_t {
         pid_t(try #require(try await node().report(until: .now + .seconds(30))).processID)
-    }
-
-    func until(_ what: String, _ holds: () -> Bool) async throws {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while !holds() {
-            try #require(ContinuousClock.now < deadline, "never happened: \(what)")
-            try await Task.sleep(for: .milliseconds(20))
-        }
     }
 }
 
@@ -52,7 +44,7 @@ struct TestUser {
     private let note: JSONValue = ["content": "c", "title": "t"]
 
     @Test func `ten agents that start at once and are killed lose and duplicate no writes`() async throws {
-        let seen = try await AgentsCase(executable: RealCluster.executable, agents: 10, memories: 40, seed: 1).run()
+        let seen = try await AgentsCase(executable: MnemeProcess.executable, agents: 10, memories: 40, seed: 1).run()
         #expect(seen.hasPrefix("400 memories"))
     }
 
@@ -63,7 +55,7 @@ struct TestUser {
             let first = try await user.processID()
             try "\(Int.max) /bin/false".write(toFile: directory + "/build", atomically: true, encoding: .utf8)
             try FileManager.default.moveItem(atPath: directory + "/data", toPath: user.home + "/trash")
-            try await user.until("the node exits") { access("/proc/\(first)/cwd", F_OK) != 0 }
+            try await until("the node exits") { access("/proc/\(first)/cwd", F_OK) != 0 }
             #expect(try await agent.call("stats")["total"] == 0)
         }
     }
@@ -77,7 +69,7 @@ struct TestUser {
             try file.insert("a", "t", "older", at: "2020-01-01T00:00:00+00:00")
             try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: file.path)
             try await user.agent().call("store", note)
-            let agent = try user.agent([RealCluster.executable, "mcp", "--db", link])
+            let agent = try user.agent([MnemeProcess.executable, "mcp", "--db", link])
             await agent.send("tools/call", ["name": "memory_stats"])
             #expect(try await agent.receive().text.contains("1 rows were rejected or conflicted"))
             withExtendedLifetime(holder) {}
@@ -86,13 +78,13 @@ struct TestUser {
 
     @Test func `the node runs while an agent is idle, exits after the last one and keeps its data`() async throws {
         try await TestUser.run { user in
-            let agent = try user.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "1"])
+            let agent = try user.agent([MnemeProcess.executable, "mcp"], ["MNEME_IDLE_SECONDS": "1"])
             try await agent.call("store", note)
             let first = try await user.processID()
             try await Task.sleep(for: .milliseconds(1_600))
             #expect(try await user.processID() == first)
             #expect(await agent.waitForExit() == .code(0))
-            try await user.until("the node exits") { access(user.node().directory.endpoint.host, F_OK) != 0 }
+            try await until("the node exits") { access(user.node().directory.endpoint.host, F_OK) != 0 }
             #expect(try await user.agent().call("stats")["total"] == 1)
         }
     }
@@ -104,7 +96,7 @@ struct TestUser {
             let first = try await user.processID()
             try await user.node(generation: 1).ensureRunning(until: .now + .seconds(30))
             #expect(try await user.processID() == first)
-            try FileManager.default.createSymbolicLink(atPath: newer, withDestinationPath: RealCluster.executable)
+            try FileManager.default.createSymbolicLink(atPath: newer, withDestinationPath: MnemeProcess.executable)
             try await user.node(generation: .max, executable: newer).ensureRunning(until: .now + .seconds(30))
             #expect(try await user.processID() != first)
             kill(try await user.processID(), SIGKILL)
@@ -125,7 +117,7 @@ struct TestUser {
 
     @Test func `if the node cannot start, tools are still listed and a call returns the reason`() async throws {
         try await TestUser.run { user in
-            let agent = try user.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "soon"])
+            let agent = try user.agent([MnemeProcess.executable, "mcp"], ["MNEME_IDLE_SECONDS": "soon"])
             await agent.send("tools/list")
             #expect(try await agent.receive()["result"]?["tools"]?.arrayValue?.count == 43)
             let error = await #expect(throws: HarnessError.self) { try await agent.call("store", note) }
@@ -140,7 +132,7 @@ struct TestUser {
             try file.insert("a", "Old", "text", at: "2026-01-01T00:00:00+00:00")
             let before = FileManager.default.contents(atPath: file.path)
             let words = [user.home + "/ai-memory", "--db", "~/old.db", "mcp", "--tier", "Keyword"]
-            try FileManager.default.createSymbolicLink(atPath: words[0], withDestinationPath: RealCluster.executable)
+            try FileManager.default.createSymbolicLink(atPath: words[0], withDestinationPath: MnemeProcess.executable)
             let agents = try (0..<3).map { _ in try user.agent(words) }
             for agent in agents { #expect(try await agent.call("get", ["id": "a"])["title"] == "Old") }
             try await agents[0].call("delete", ["id": "a"])
@@ -165,7 +157,7 @@ struct TestUser {
     func `without a server, commands and agents share one store`() async throws {
         try await TestUser.run { user in
             #expect(
-                try await user.agent([RealCluster.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).waitForExit()
+                try await user.agent([MnemeProcess.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).waitForExit()
                     == .code(0))
             let stats = try await user.agent().call("stats")
             #expect(stats["total"] == 1)

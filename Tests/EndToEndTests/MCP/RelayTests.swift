@@ -16,7 +16,7 @@ import Testing
             let script = URL(fileURLWithPath: #filePath + "/../../../Integration/MCPSession/session.py").standardized
                 .path
             let session = try ChildProcess(
-                executable: "python3", arguments: [script, RealCluster.executable, "plain"], outputPath: user.log)
+                executable: "python3", arguments: [script, MnemeProcess.executable, "plain"], outputPath: user.log)
             defer { session.send(SIGKILL) }
             let (exit, output) = (
                 await session.exited(within: .seconds(300)), try String(contentsOfFile: user.log, encoding: .utf8)
@@ -81,7 +81,7 @@ import Testing
 
     @Test func `a cancelled call is never answered, and a ping does not wait for a slow one`() async throws {
         try await TestUser.run { user in
-            let agent = try user.agent([RealCluster.executable, "mcp", "--timeout", "3600"])
+            let agent = try user.agent([MnemeProcess.executable, "mcp", "--timeout", "3600"])
             try await agent.call("stats")
             let node = try await user.processID()
             kill(node, SIGSTOP)
@@ -106,7 +106,7 @@ import Testing
         try await RealCluster.run(nodes: 3) { real in
             try await TestUser.run { user in
                 let words = [
-                    RealCluster.executable, "mcp", "--endpoints",
+                    MnemeProcess.executable, "mcp", "--endpoints",
                     real.client.endpoints.map(\.description).joined(separator: ","),
                 ]
                 let (writer, watcher) = try (user.agent(words), user.agent(words))
