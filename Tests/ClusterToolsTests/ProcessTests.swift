@@ -96,6 +96,13 @@ struct ProcessTests {
         #expect(ports.allSatisfy { LoopbackPorts.isFree($0) })
     }
 
+    /// Without reservations, about nine of these rounds would share a port.
+    @Test func `a port is not chosen again while nothing listens on it yet`() throws {
+        for _ in 0..<400 {
+            try #require(Set(try LoopbackPorts.free(20)).isDisjoint(with: try LoopbackPorts.free(20)))
+        }
+    }
+
     @Test func `a directory of a cluster with a different size is rejected`() throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }
