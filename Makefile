@@ -1,10 +1,10 @@
-# `make` alone lists the targets. Each target builds what it runs and installs any missing Debian packages (which needs
-# root or sudo), so it works on a clean clone.
+# `make` lists the main targets, and `make help-all` all of them. Each builds what it runs and installs any missing Debian
+# packages (which needs root or sudo), so it works on a clean clone.
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 # No target names a file.
-.PHONY: help $(shell awk -F: '/^[a-z-]+:.*\#\# / { print $$1 }' Makefile)
+.PHONY: help help-all fetch $(shell awk -F: '/^[a-z-]+:.*\#\# / { print $$1 }' Makefile)
 
 # Options that you can set, for example `make bench ARGUMENTS=--quick`.
 ARGUMENTS ?=
@@ -18,7 +18,7 @@ PACKED_INDEX ?= yes
 WHEEL_BUILD ?=
 
 BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev libpq-dev pkg-config
-TEST_PACKAGES := zip openssl curl python3 jq sqlite3 gcc postgresql
+TEST_PACKAGES := zip openssl curl python3 python3-venv jq sqlite3 gcc git
 LINT_PACKAGES := python3 flake8 mypy shellcheck cppcheck eslint node-typescript
 BENCH_PACKAGES := postgresql etcd-server etcd-client golang-go golang-etcd-server-dev
 # For network partitions in the kernel, which only root can create.
@@ -29,7 +29,7 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := Tests/Integration/processes.py $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/shards bench/mneme/agents
+CHECKED_PYTHON := scripts/test scripts/check-all scripts/jobs.py scripts/steps.py scripts/tiers.py Tests/Integration/processes.py $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/shards bench/mneme/agents
 # These import packages of the virtual environment.
 CHECKED_WITH_PACKAGES := $(wildcard bench/postgres/*.py) Tests/Integration/Fleet/regions.py
 CHECKED_SHELL := Tests/Integration/ExternalModel/run scripts/test-crewai Tests/Integration/SharedIndex/with-pgvector $(wildcard packaging/debian/index/p*) bench/postgres/cluster bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
@@ -39,60 +39,53 @@ CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js
 	erasure history leases linking live markdown overview record records zoom)
 
 DEBUG := .build/debug/mneme
-# `.ci/run` sets SwiftPM's variable, so that `make build` and `make sim` can run beside the tests.
-OPTIMISED := $(or $(SWIFTPM_BUILD_DIR),.build)/release
-RELEASE := $(OPTIMISED)/mneme
-SIMULATOR := $(OPTIMISED)/mneme-sim
+RELEASE := .build/release/mneme
+SIMULATOR := .build/release/mneme-sim
+MUTANT_SIMULATOR := .build-mutants/release/mneme-sim
+# These build one optimised product. `make check-all` builds everything first, and then replaces them with `:`.
+BUILD := scripts/swift build -c release --product
+BUILD_MUTANT := scripts/mutants build
 WITH_PGVECTOR := MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-pgvector
 # The programs of the virtual environment that `scripts/python-environment` creates.
 PYTHON_TOOLS := $(CURDIR)/.build/python/bin
-# `scripts/test` appends each skipped test and its reason to this file.
-SKIPPED := .build/skipped-tests.txt
-SERIAL_TESTS := ^(API|Client|ClusterTools|Drills|EndToEnd|Federation|HTTPServer|LegacyPeer|MCP|MCPRelay|MnemeHTTPClient|ModelHub|PersonalNode|Server|Webhooks)Tests\.|TCPTransportTests|PeerMembershipTests|HostilePeerTests|TLSTests
 TEST_MODELS := all-MiniLM-L6-v2 ms-marco-MiniLM-L6-v2 all-MiniLM-L12-v2
 MULTILINGUAL_MODEL := paraphrase-multilingual-mpnet-base-v2
 MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 # Faults between federated stores, and faults in the cluster's own nodes.
 MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
 
+MAIN_TARGETS := demo test check-all lint format build chaos sim bench packages
+
 help:
-	@awk -F':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
+	@for target in $(MAIN_TARGETS); do printf '  make %-10s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" Makefile)"; done
+	@printf '\n`make help-all` lists the other targets.\n'
+
+help-all:
+	@awk -F':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' Makefile
 
 ##@ First steps
 
 demo: debug ## start three nodes, write through each, kill the leader and verify that no write was lost
 	@$(DEBUG) demo $(ARGUMENTS)
 
-# Tests that start processes or open sockets run last, one at a time: they have deadlines, and the simulations in the
-# first group use every core.
-test: setup ## run the tests and list any that were skipped; TEST_ARGUMENTS='--filter RaftCoreTests' selects some
+test: setup ## run the tests for every commit; TEST_ARGUMENTS='--filter RaftCoreTests' selects any others
 	@scripts/packages debian $(TEST_PACKAGES)
-	@scripts/packages fetch
-ifeq ($(TEST_ARGUMENTS),)
-	@scripts/swift build --build-tests
-	@jepsen-like/Shims/tests/run
-	@rm -f $(SKIPPED)
-	@scripts/test --skip-build --skip '$(SERIAL_TESTS)'
-	@scripts/test --skip-build --no-parallel --filter '$(SERIAL_TESTS)'
-	@scripts/python-environment
-	@$(PYTHON_TOOLS)/pytest --quiet clients/python
-	@echo "Skipped tests: $$(wc -l < $(SKIPPED))"; cat $(SKIPPED)
-else
 	@scripts/test $(TEST_ARGUMENTS)
-endif
+
+check-all: ## run the slow tests and a short run of each campaign, for a release; ARGUMENTS='chaos sim' selects steps
+	@scripts/packages debian python3 git
+	@scripts/check-all $(ARGUMENTS)
 
 ##@ Build
 
-build: setup ## build the optimised executable, .build/release/mneme
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme
-	@ln -sf mneme $(OPTIMISED)/ai-memory
+build: fetch ## build the optimised executable, .build/release/mneme
+	$(BUILD) mneme
+	@ln -sf mneme .build/release/ai-memory
 
 index: build ## build the indexer for PostgreSQL, .build/release/mneme-index
-	scripts/swift build -c release --product mneme-index
+	$(BUILD) mneme-index
 
-debug: setup ## build the unoptimised executable, .build/debug/mneme
-	@scripts/packages fetch
+debug: fetch ## build the unoptimised executable, .build/debug/mneme
 	scripts/swift build --product mneme
 
 model: build ## download the embedding model and the reranker; MODELS=e5-small-v2 selects others
@@ -108,8 +101,11 @@ format: ## format every Swift file
 setup: ## install the Debian packages that the build needs
 	@scripts/packages debian $(BUILD_PACKAGES)
 
+fetch: setup
+	@scripts/packages fetch
+
 setup-all: ## install the Debian and Swift packages that the build, the tests and the linters need
-	@scripts/packages debian $(BUILD_PACKAGES) $(TEST_PACKAGES) $(LINT_PACKAGES) patch python3-venv
+	@scripts/packages debian $(BUILD_PACKAGES) $(TEST_PACKAGES) $(LINT_PACKAGES) patch
 	@scripts/packages fetch
 
 clean: ## remove all build products
@@ -124,7 +120,7 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/mutants check
 	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
-	flake8 --max-line-length 120 $(CHECKED_PYTHON) $(CHECKED_WITH_PACKAGES)
+	flake8 --max-line-length 120 $(CHECKED_PYTHON) $(CHECKED_WITH_PACKAGES) Tests/Integration/Runners
 	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
@@ -147,9 +143,8 @@ test-crewai: debug ## test the CrewAI adapter with CrewAI, in a virtual environm
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)
 
-mesh: setup ## run all federation tests, including the four slow ones that `make test` skips
-	@scripts/packages fetch
-	@MNEME_MESH=1 scripts/test --no-parallel --filter FederationTests
+mesh: setup ## run all federation tests
+	@scripts/test --filter FederationTests
 
 console: build model ## test the console in Chromium, including accessibility; ARGUMENTS=--pictures renews the screenshots
 	@scripts/packages debian python3 python3-venv chromium fonts-inter pngquant
@@ -193,16 +188,14 @@ try-index: index ## install PostgreSQL and pgvector with micromamba, run the sha
 	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/fleet.py
 	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/faults.py --models "$(CURDIR)/.build/test-models" $(ARGUMENTS)
 
-fuzz: setup ## send a million generated inputs to the decoders, full-text queries and HTTP routes
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-fuzz
-	@.build/release/mneme-fuzz $(ARGUMENTS)
+fuzz: fetch ## send a million generated inputs to the decoders, full-text queries and HTTP routes
+	$(BUILD) mneme-sim
+	@$(SIMULATOR) fuzz $(ARGUMENTS)
 
 ##@ Simulation
 
-sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile member' selects runs
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-sim
+sim: fetch ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile member' selects runs
+	$(BUILD) mneme-sim
 	@$(SIMULATOR) bench
 	@$(SIMULATOR) determinism --seeds 1..100
 	@$(SIMULATOR) ledger
@@ -212,37 +205,36 @@ sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile
 	@$(SIMULATOR) promises --seeds 1..100
 	@$(SIMULATOR) gossip --seeds 1..5
 
-explore: setup ## model-check the Raft core on small clusters
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-sim
+explore: fetch ## model-check the Raft core on small clusters
+	$(BUILD) mneme-sim
 	@$(SIMULATOR) explore $(ARGUMENTS)
 
-mutants: setup ## inject one bug at a time and check that the simulator finds it; MUTANT_ARGUMENTS='--trials 20'
-	@scripts/packages fetch
-	scripts/mutants build mneme-sim
-	@.build-mutants/release/mneme-sim mutants $(MUTANT_ARGUMENTS)
+mutants: fetch ## inject one bug at a time and check that the simulator finds it; MUTANT_ARGUMENTS='--trials 20'
+	$(BUILD_MUTANT) mneme-sim
+	@$(MUTANT_SIMULATOR) mutants $(MUTANT_ARGUMENTS)
+ifeq ($(findstring --only,$(MUTANT_ARGUMENTS)),)
+	@$(MUTANT_SIMULATOR) promises --mutant-attempts 2
+	@$(MUTANT_SIMULATOR) store --mutant-attempts 1
+endif
 
-mesh-sim: setup ## simulate that workload on virtual time; ARGUMENTS='--seed 7 --trace' runs one seed
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-mesh-sim
-	@.build/release/mneme-mesh-sim $(or $(ARGUMENTS),--count 500)
+mesh-sim: fetch ## simulate federated stores on virtual time; ARGUMENTS='--seed 7 --trace' runs one seed
+	$(BUILD) mneme-sim
+	@$(SIMULATOR) mesh $(or $(ARGUMENTS),--count 500)
 
-fleet-sim: setup ## simulate three shards with moves and faults; ARGUMENTS='--seed 7 --trace' runs one seed
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-fleet-sim
-	@.build/release/mneme-fleet-sim $(or $(ARGUMENTS),--count 300)
+fleet-sim: fetch ## simulate three shards with moves and faults; ARGUMENTS='--seed 7 --trace' runs one seed
+	$(BUILD) mneme-sim
+	@$(SIMULATOR) fleet $(or $(ARGUMENTS),--count 300)
 
-mutants-fleet: setup ## inject one bug at a time into a fleet and check that its simulator finds it
-	@scripts/packages fetch
-	scripts/mutants build mneme-fleet-sim
-	@.build-mutants/release/mneme-fleet-sim $(or $(ARGUMENTS),--count 300)
+mutants-fleet: fetch ## inject one bug at a time into a fleet and check that its simulator finds it
+	$(BUILD_MUTANT) mneme-sim
+	@$(MUTANT_SIMULATOR) fleet $(or $(ARGUMENTS),--count 300)
 
 ##@ Fault injection on real processes
 
 harness: build ## build mneme-jepsen, the fault-injection harness
-	scripts/swift build -c release --product mneme-jepsen
-	scripts/swift build -c release --product DiskShim
-	scripts/swift build -c release --product ClockShim
+	$(BUILD) mneme-jepsen
+	$(BUILD) DiskShim
+	$(BUILD) ClockShim
 	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
 
 chaos: harness ## inject faults into real clusters for ten minutes; ARGUMENTS=--tls, or --namespaces as root
@@ -259,7 +251,7 @@ cases: harness ## run the scenarios in which last-writer-wins systems lose data
 	@.build/release/mneme-jepsen cases $(ARGUMENTS)
 
 matrix: harness ## run every workload under every mix of faults (an hour); ARGUMENTS='--seconds 20' shortens it
-	scripts/swift build -c release --product mneme-former-peer
+	$(BUILD) mneme-former-peer
 	@.build/release/mneme-jepsen matrix $(ARGUMENTS)
 
 power: harness ## simulate power loss on all nodes 100 times and check every acknowledged write
@@ -281,30 +273,29 @@ freshness: build ## check that recall through one node sees each write through a
 	@$(RELEASE) drill freshness $(ARGUMENTS)
 
 mesh-chaos: harness ## federate a cluster, a single node and two v0.6.3 peers under faults, and check that they converge
-	scripts/swift build -c release --product mneme-former-peer
+	$(BUILD) mneme-former-peer
 	@.build/release/mneme-jepsen run --workload mesh --nodes 3 --rate 60 --faults $(MESH_FAULTS) $(ARGUMENTS)
 
 mesh-titles: harness ## reuse and swap titles across federated stores, and check that no memory is lost
-	scripts/swift build -c release --product mneme-former-peer
+	$(BUILD) mneme-former-peer
 	@for workload in titles titles-delayed; do \
 	    .build/release/mneme-jepsen run --workload $$workload --nodes 3 --faults $(MESH_FAULTS),stores-reject $(ARGUMENTS) || exit; \
 	done
 
 mutants-real: harness ## inject one bug at a time into real nodes and check that the harness finds it
-	scripts/mutants build mneme
+	$(BUILD_MUTANT) mneme
 	@.build/release/mneme-jepsen mutants --mneme .build-mutants/release/mneme $(ARGUMENTS)
 
-mutants-index: setup ## inject one bug at a time into the feed and mneme-index, and check that the kill campaign finds it
+mutants-index: fetch ## inject one bug at a time into the feed and mneme-index, and check that the kill campaign finds it
 	@scripts/packages debian python3 postgresql
-	scripts/mutants build mneme
-	scripts/mutants build mneme-index
+	$(BUILD_MUTANT) mneme,mneme-index
 	@MNEME_BUILD=.build-mutants/release python3 -B Tests/Integration/SharedIndex/faults.py --mutants $(ARGUMENTS)
 
 ##@ Benchmarks
 
 bench: build ## compare three nodes with PostgreSQL and etcd, and the vector index with other libraries; ARGUMENTS=--quick
 	@scripts/packages debian $(BENCH_PACKAGES)
-	scripts/swift build -c release --product ann-bench
+	$(BUILD) ann-bench
 	cd bench/etcd && GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS= go build -o etcd-load .
 	@bench/run $(ARGUMENTS)
 
@@ -317,17 +308,17 @@ failover: build ## kill the leader under load 20 times and measure the time unti
 	@$(RELEASE) drill kill-leader --repetitions 20 $(ARGUMENTS)
 
 eval: build model ## measure recall quality for each ranking, in one store and in eight shards; ARGUMENTS=--quick
-	scripts/swift build -c release --product mneme-eval
+	$(BUILD) mneme-eval
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 
 eval-index: index ## measure how well the shared index chooses the shards of a recall; ARGUMENTS=--help
-	scripts/swift build -c release --product mneme-eval
+	$(BUILD) mneme-eval
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(RELEASE) model fetch
 	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/agreement.py $(ARGUMENTS)
 
 eval-languages: build ## measure recall quality in eleven languages with the multilingual models (1.6 GB)
 	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
-	scripts/swift build -c release --product mneme-eval
+	$(BUILD) mneme-eval
 	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages --split held-out \
 	    --modes keyword,vector,default,rerank --rounds 0 $(ARGUMENTS)
 
@@ -342,7 +333,7 @@ packages: build ## build the Debian package, archive, image, chart and compose f
 	@[ "$(PACKED_MODEL)" = none ] || XDG_CACHE_HOME="$$(realpath -m "$(PACKED_MODEL)")" $(RELEASE) model fetch
 ifeq ($(PACKED_INDEX),yes)
 	@scripts/packages debian libpq-dev
-	scripts/swift build -c release --product mneme-index
+	$(BUILD) mneme-index
 endif
 	@packaging/build .build/release "$(PACKED_MODEL)" dist "$(PACKED_INDEX)"
 

@@ -275,7 +275,7 @@ let benchmarks: [Target] = [
     .executableTarget(name: "ann-bench", dependencies: ["Embedding", "VectorIndex"], path: "bench/ann/ann-bench"),
 ]
 
-/// `<Target>Tests` tests one target. `EndToEndTests` runs the executable and the suites in `Tests/Integration`.
+/// `<Target>Tests` tests one target. `EndToEndTests` runs the executable.
 let tests: [Target] = [
     .target(name: "TestCertificates", path: "Tests/TestCertificates"),
     // Shared fixtures. It is a test target because it uses `@testable import`, which a release build rejects.
@@ -408,6 +408,22 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+/// Removes every target and product that the named targets do not need.
+func keepOnly(_ names: [String], in package: Package) {
+    var needed = names
+    var kept: Set<String> = []
+    while let name = needed.popLast() {
+        guard let target = package.targets.first(where: { $0.name == name }), kept.insert(name).inserted
+        else { continue }
+        for dependency in target.dependencies {
+            if case .byNameItem(let name, _) = dependency { needed.append(name) }
+            if case .targetItem(let name, _) = dependency { needed.append(name) }
+        }
+    }
+    package.targets.removeAll { !kept.contains($0.name) }
+    package.products.removeAll { !kept.contains($0.name) }
+}
+
 // Target names must be unique across all packages of a program, including targets that it does not use. A copy that
 // SwiftPM has checked out as a dependency therefore exposes only the client, which leaves names such as `Server`, `API`
 // and `MCP` free for other packages.
@@ -415,17 +431,8 @@ let parentDirectory = URL(fileURLWithPath: Context.packageDirectory).deletingLas
 if parentDirectory.lastPathComponent == "checkouts",
     FileManager.default.fileExists(atPath: parentDirectory.deletingLastPathComponent().path + "/repositories")
 {
-    var needed = ["MnemeClient"]
-    var kept: [Target] = []
-    while let name = needed.popLast() {
-        guard let target = package.targets.first(where: { $0.name == name }), !kept.contains(where: { $0 === target })
-        else { continue }
-        kept.append(target)
-        for dependency in target.dependencies {
-            if case .byNameItem(let name, _) = dependency { needed.append(name) }
-            if case .targetItem(let name, _) = dependency { needed.append(name) }
-        }
-    }
-    package.targets = kept
-    package.products.removeAll { $0.name != "MnemeClient" }
+    keepOnly(["MnemeClient"], in: package)
+} else if let names = Context.environment["MNEME_TARGETS"] {
+    // SwiftPM builds one product or all of them, and all tests or none. This variable selects any set of targets.
+    keepOnly(names.components(separatedBy: ","), in: package)
 }

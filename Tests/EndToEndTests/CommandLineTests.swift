@@ -1,28 +1,18 @@
 import Foundation
-import TestCertificates
 import Testing
 
 @testable import LegacyCLI
 
-/// Tests the command lines of `mneme` and `ai-memory`: shell scripts against the executable, and the parser alone.
+/// Tests the parser of `ai-memory`. The scripts in `Tests/Integration/CommandLine` test the executable.
 @Suite(.serialized) struct CommandLineTests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../.."
 
-    @Test func `the shell tests of both command lines pass`() async throws {
-        let done = try await Tool.run(
-            "bash", [Self.root + "/Tests/Integration/CommandLine/run", MnemeProcess.executable], seconds: 900,
-            in: Self.root)
-        #expect(done.status == 0 && done.output.hasPrefix("ok "), "\(done.output)\(done.errors)")
-    }
-
-    @Test func `each of the 33 commands of ai-memory is documented and used by a shell test`() throws {
-        let manual = try String(contentsOfFile: Self.root + "/docs/internals/test-coverage.md", encoding: .utf8)
+    @Test func `each of the 33 commands of ai-memory is used by a shell test`() throws {
         let scripts = try ["databases", "memories", "program"].map {
             try String(contentsOfFile: Self.root + "/Tests/Integration/CommandLine/\($0).sh", encoding: .utf8)
         }.joined()
         #expect(Program.legacy.actions.count == 33)
         for name in Program.legacy.actions.map(\.name) {
-            #expect(manual.contains("`\(name)`") || manual.contains("`\(name) "), "\(name)")
             #expect(scripts.contains(try Regex("(?m)(ai-memory|holds) .*\\b\(name)\\b")), "\(name)")
         }
     }

@@ -26,7 +26,8 @@ MNEME = os.environ.get("MNEME", str(ROOT / ".build/release/mneme"))
 Value = TypeVar("Value")
 numbers = itertools.count(1)
 # These are below the ephemeral range, in which a connection could take the port of a node that is not running.
-unused_ports = list(range(29_000, 32_000))
+# They are also below those that `mneme` and the Swift tests choose, which may run at the same time.
+unused_ports = list(range(10_000, 15_000))
 random.shuffle(unused_ports)
 
 

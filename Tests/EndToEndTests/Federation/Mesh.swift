@@ -70,18 +70,6 @@ struct Mesh {
     }
 }
 
-extension Trait where Self == ConditionTrait {
-    /// Marks a test that takes more than a few seconds, so that only `make mesh` runs it.
-    static var onlyInMesh: Self {
-        .enabled(if: ProcessInfo.processInfo.environment["MNEME_MESH"] != nil, "slow: `make mesh` runs it")
-    }
-}
-
-/// Prints a measurement under `make mesh` and does nothing in other runs.
-func printMeasurement(_ text: @autoclosure () -> String) {
-    if ProcessInfo.processInfo.environment["MNEME_MESH"] != nil { print(text()) }
-}
-
 /// A node's response and its latency.
 struct TimedReply {
     var status: Int

@@ -146,8 +146,7 @@ import Testing
         #expect(theirs == mine, "the peer and Mneme:\n\(theirs.difference(mine))")
     }
 
-    @Test(.onlyInMesh)
-    func `a thousand mixed changes reach a peer after its outage without any further write`() async throws {
+    @Test func `a thousand mixed changes reach a peer after its outage without any further write`() async throws {
         var options = Mesh.Options()
         options.peers = 1
         options.quorum = 1
@@ -163,7 +162,7 @@ import Testing
             peer.inject(nil)
             let start = ContinuousClock.now
             try await expectEqual(mesh.client, peer, writer, within: .seconds(60))
-            printMeasurement(
+            print(
                 """
                 \(writer.requests) requests, pushed in \(ContinuousClock.now - start), pushes: \
                 \(peer.receivedPushes.count)

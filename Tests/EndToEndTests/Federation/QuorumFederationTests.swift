@@ -50,7 +50,7 @@ import Testing
     private func check(_ reply: TimedReply, _ condition: PeerCondition, quorum: Int, _ role: String) {
         let text: Comment =
             "W=\(quorum), \(condition), \(role): \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
-        printMeasurement("W=\(quorum), \(condition.rawValue), \(role): \(reply.status) after \(reply.milliseconds) ms")
+        print("W=\(quorum), \(condition.rawValue), \(role): \(reply.status) after \(reply.milliseconds) ms")
         guard 1 + condition.acceptingCount < quorum else {
             let acks = reply.json["quorum_acks"]?.integerValue ?? 0
             #expect(reply.status == 201 && (quorum...3).contains(acks), text)
@@ -120,7 +120,7 @@ import Testing
                 try await Task.sleep(for: .milliseconds(pause))
                 let reply = try await mesh.client.callAPI("POST", "/memories", ["title": "t", "content": "c"])
                 let text: Comment = "after \(pause) ms: \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
-                printMeasurement("down, and asked \(pause) ms later: \(reply.status) after \(reply.milliseconds) ms")
+                print("down, and asked \(pause) ms later: \(reply.status) after \(reply.milliseconds) ms")
                 #expect(reply.status == 503 && reply.json["reason"] == "timeout", text)
                 #expect(reply.milliseconds < Self.promptMilliseconds, text)
             }

@@ -15,8 +15,7 @@ import Testing
         }
     }
 
-    @Test(.onlyInMesh)
-    func `10,000 rows with one timestamp are pulled from a peer that pages only by time`() async throws {
+    @Test func `10,000 rows with one timestamp are pulled from a peer that pages only by time`() async throws {
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1
@@ -33,13 +32,12 @@ import Testing
             let time = try await eventually("all rows were read", within: .seconds(60)) {
                 try await mesh.client.callAPI("GET", "/stats").json["total"]?.integerValue == 10_000
             }
-            printMeasurement("10 000 rows read in \(time)")
+            print("10 000 rows read in \(time)")
             #expect(try await mesh.client.allMemories() == peer.rows)
         }
     }
 
-    @Test(.onlyInMesh)
-    func `10,000 rows with one timestamp are pushed to a peer and pulled by another in one page`() async throws {
+    @Test func `10,000 rows with one timestamp are pushed to a peer and pulled by another in one page`() async throws {
         var options = Mesh.Options()
         options.quorum = 1
         try await Mesh.run(options) { mesh in
@@ -51,18 +49,17 @@ import Testing
             let time = try await eventually("the peer has all", within: .seconds(60)) {
                 receiving.memories.count == 10_000
             }
-            printMeasurement("10 000 rows pushed in \(time)")
+            print("10 000 rows pushed in \(time)")
             // If a page ended inside the group of equal timestamps, v0.6.3 would never read the rest.
             try reading.setPeers([mesh.urls[0]])
             let start = ContinuousClock.now
             await reading.catchUp()
-            printMeasurement("10 000 rows read by v0.6.3 in \(ContinuousClock.now - start)")
+            print("10 000 rows read by v0.6.3 in \(ContinuousClock.now - start)")
             #expect(reading.memories.count == 10_000)
         }
     }
 
-    @Test(.onlyInMesh)
-    func `large rows are pulled from a peer`() async throws {
+    @Test func `large rows are pulled from a peer`() async throws {
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1
@@ -133,7 +130,7 @@ import Testing
             let time = try await eventually("a write is acknowledged during the copy", within: .seconds(10)) {
                 try await node.client.callAPI("POST", "/memories", ["title": "new", "content": "c"]).status == 201
             }
-            printMeasurement("a write counted \(time) after the start, beside a copy at \(late.memories.count)")
+            print("a write counted \(time) after the start, beside a copy at \(late.memories.count)")
             #expect(late.memories.count < 5_000)
             late.inject(nil)
             try await eventually("the late peer has all", within: .seconds(60)) { late.memories.count == 5_001 }

@@ -11,20 +11,6 @@ import Testing
         ["arguments": ["content": .string(content), "title": .string(title)], "name": "memory_store"]
     }
 
-    @Test func `all 43 tools work over stdio and HTTP, on one node and on three`() async throws {
-        try await TestUser.run { user in
-            let script = URL(fileURLWithPath: #filePath + "/../../../Integration/MCPSession/session.py").standardized
-                .path
-            let session = try ChildProcess(
-                executable: "python3", arguments: [script, MnemeProcess.executable, "plain"], outputPath: user.log)
-            defer { session.send(SIGKILL) }
-            let (exit, output) = (
-                await session.exited(within: .seconds(300)), try String(contentsOfFile: user.log, encoding: .utf8)
-            )
-            #expect(exit == .code(0), "\(output)")
-        }
-    }
-
     @Test func `forty pipelined calls are answered in order, even after the input is closed`() async throws {
         try await TestUser.run { user in
             let agent = try user.agent()

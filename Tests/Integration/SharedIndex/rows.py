@@ -1,4 +1,4 @@
-"""Tests of mneme-index that need no pgvector. `make test` runs them; `rows.py -k NAME` selects some."""
+"""Tests of mneme-index that need no pgvector. `make check-all` runs them; `rows.py -k NAME` selects some."""
 
 import json
 import re

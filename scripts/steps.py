@@ -1,0 +1,113 @@
+"""The steps of `make check-all`, in the order in which they start. A new campaign adds a line here."""
+
+import enum
+from dataclasses import dataclass
+
+
+class Load(enum.Enum):
+    """How a step shares the machine."""
+
+    # Has no deadlines, and runs on the CPU time that the other steps leave idle.
+    BACKGROUND = enum.auto()
+    # Runs real nodes and mostly waits for them, so one such step runs for each core.
+    SHARED = enum.auto()
+    # Has deadlines and needs every core. Only background steps run beside it.
+    EXCLUSIVE = enum.auto()
+
+
+@dataclass(frozen=True)
+class Requirement:
+    """Something that a machine may lack, and the shell command that succeeds if it is there."""
+
+    description: str
+    probe: str
+
+
+@dataclass(frozen=True)
+class Step:
+    name: str
+    command: str
+    load: Load = Load.SHARED
+    # The build steps whose products it uses. They come earlier in the list.
+    builds: tuple[str, ...] = ("build",)
+    requires: Requirement | None = None
+
+
+NAMESPACES = Requirement("root and network namespaces", "unshare --net --mount --pid --fork true")
+MICROMAMBA = Requirement("micromamba", "command -v micromamba")
+CONTAINERS = Requirement("root, namespaces and micromamba", f"{NAMESPACES.probe} && {MICROMAMBA.probe}")
+PGVECTOR = Requirement("micromamba, or pgvector in POSTGRES_BIN", f'[ -n "$POSTGRES_BIN" ] || {MICROMAMBA.probe}')
+HISTORY = Requirement("the repository's history", "git cat-file -e 'ddd25f7^{commit}'")
+MUTANTS = ("build", "build-mutants")
+
+
+def make(target: str, arguments: str = "") -> str:
+    """Runs a target without SwiftPM, which would wait for the lock of a build that is still running."""
+    return f"make --old-file=debug --old-file=fetch BUILD=: BUILD_MUTANT=: {target} ARGUMENTS='{arguments}'"
+
+
+def campaign(
+    target: str, arguments: str = "", load: Load = Load.SHARED, builds: tuple[str, ...] = ("build",),
+    requires: Requirement | None = None,
+) -> Step:
+    return Step(target, make(target, arguments), load, builds, requires)
+
+
+STEPS = [
+    Step(
+        "build",
+        "make setup-all && scripts/swift build -c release && "
+        + make("harness model test-models DEBUG=.build/release/mneme"), Load.BACKGROUND, ()),
+    Step("build-mutants", "scripts/mutants build mneme,mneme-index,mneme-sim", Load.BACKGROUND),
+    # Swift tests use `@testable import`, so they need the debug build.
+    Step("build-tests", "scripts/swift build --build-tests", Load.BACKGROUND),
+
+    campaign("chaos", "--seconds 10"),
+    campaign("cases"),
+    campaign("power", "--cycles 10"),
+    campaign("fleet-chaos", "--seconds 40"),
+    campaign("mesh-chaos", "--seconds 15"),
+    campaign("mesh-titles", "--seconds 10"),
+    campaign("matrix", "--nodes 3 --seconds 8 --workloads approvals,keys,lives,policies,rules --mixes processes"),
+    Step("small-disks", make("matrix", "--small-disks 96 --nodes 3 --rate 40 --seconds 20 --workloads set --mixes disks")),
+    Step("chaos-tls", ".build/release/mneme-jepsen run --tls --seconds 10"),
+    Step("chaos-namespaces", ".build/release/mneme-jepsen run --namespaces --seconds 10", requires=NAMESPACES),
+    campaign("agents", "--memories 200"),
+    campaign("failover", "--repetitions 3"),
+    campaign("membership"),
+    campaign("freshness"),
+    campaign("upgrade", requires=HISTORY),
+
+    campaign("mcp-clients"),
+    Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),
+    campaign("try-openapi"),
+    campaign("try-monitoring"),
+    campaign("try-rolling"),
+    campaign("try-recovery", requires=MICROMAMBA),
+    campaign("try-packages", requires=CONTAINERS),
+    campaign("try-index", "--rounds 7", requires=PGVECTOR),
+    campaign("mutants-index", builds=MUTANTS),
+    # One bug from each group of BlackBoxMutant.swift. All of them take half an hour.
+    campaign(
+        "mutants-real", "--minutes 3 --only M13,M15,M12,M30,M32,M43,M68,M69,M86,M104,M120,M124,M128,M131,M134",
+        builds=MUTANTS),
+
+    Step("script-tests", "MNEME_BUILD=.build/release scripts/test --tier release --only scripts --skip-build",
+         Load.EXCLUSIVE),
+    Step("swift-tests", "scripts/test --tier release --only swift --skip-build", Load.EXCLUSIVE, ("build-tests",)),
+    campaign("console", load=Load.EXCLUSIVE),
+    # It writes to dist/, as try-packages does.
+    campaign("try-wheel", load=Load.EXCLUSIVE),
+    campaign("try-regions", "--agents 1000", Load.EXCLUSIVE),
+    campaign("try-external-model", load=Load.EXCLUSIVE, requires=MICROMAMBA),
+    campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR),
+
+    campaign("sim", load=Load.BACKGROUND),
+    campaign("fleet-sim", "--count 10", Load.BACKGROUND),
+    campaign("mesh-sim", "--count 50", Load.BACKGROUND),
+    campaign("fuzz", "--count 50000", Load.BACKGROUND),
+    campaign("explore", load=Load.BACKGROUND),
+    Step("mutants", make("mutants MUTANT_ARGUMENTS='--trials 1'"), Load.BACKGROUND, MUTANTS),
+    campaign("mutants-fleet", load=Load.BACKGROUND, builds=MUTANTS),
+    campaign("try-client", load=Load.BACKGROUND),
+]

@@ -1,0 +1,53 @@
+"""Assigns each test to one of three tiers. A test that is not named here runs for every commit."""
+
+import re
+
+# Each tier, and the first command that runs it.
+TIERS = {"commit": "make test", "push": ".ci/run", "release": "make check-all"}
+
+# Targets that `make test` does not compile: the end-to-end tests, and the tests of the tools in jepsen-like.
+PUSH_TARGETS = [
+    "EndToEndTests", "FuzzersTests", "HarnessTests", "HistoryCheckersTests", "LegacyPeerTests", "ReportTests",
+    "SimulatorTests", "StoreSimulationTests",
+]
+
+# Slow Swift tests, as patterns for the start of `Target.Suite/test`. The first that matches decides.
+SLOW_TESTS = {
+    "EndToEndTests.OutageFederationTests/`a thousand mixed changes": "release",
+    "EndToEndTests.VolumeFederationTests/`(10,000 rows|large rows are pulled from a peer`)": "release",
+}
+
+# The tests of the Python adapters. They need the frameworks, which are slow to install and to import.
+ADAPTERS = ["test_langgraph_checkpointer", "test_langgraph_store", "test_openai_agents", "test_pydantic_ai"]
+ADAPTER_FILES = [f"clients/python/tests/{name}.py" for name in ADAPTERS]
+
+# Suites that are not written in Swift: the tier and the shell command of each.
+SCRIPTS = {
+    "python-client": (
+        "commit",
+        "scripts/python-environment client && .build/python-client/bin/pytest --quiet clients/python "
+        + " ".join(f"--ignore {file}" for file in ADAPTER_FILES)),
+    "demo": ("commit", '"$MNEME_EXECUTABLE" demo'),
+    "test-runners": ("commit", "python3 Tests/Integration/Runners/runners.py"),
+    "openapi": ("commit", 'python3 Tests/Integration/ExternalTools/openapi.py "$MNEME_EXECUTABLE"'),
+    "command-line": ("push", 'Tests/Integration/CommandLine/run "$MNEME_EXECUTABLE"'),
+    "mcp-session": ("push", 'python3 Tests/Integration/MCPSession/session.py "$MNEME_EXECUTABLE" plain'),
+    "metrics": (
+        "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),
+    "shims": ("push", "jepsen-like/Shims/tests/run"),
+    "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
+    "python-adapters": (
+        "release", "scripts/python-environment && .build/python/bin/pytest --quiet " + " ".join(ADAPTER_FILES)),
+    "deployments": ("release", 'python3 Tests/Integration/Recovery/deployments.py "$MNEME_EXECUTABLE"'),
+    "recovery-recipes": ("release", 'python3 Tests/Integration/Recovery/machines.py "$MNEME_EXECUTABLE"'),
+    "regions": ("release", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" regions'),
+    "shared-index": ("release", "scripts/packages debian postgresql && python3 Tests/Integration/SharedIndex/rows.py"),
+}
+
+
+def tier_of(test: str) -> str:
+    """Returns the tier of the Swift test with this identifier."""
+    for pattern, tier in SLOW_TESTS.items():
+        if re.match(pattern, test):
+            return tier
+    return "push" if test.partition(".")[0] in PUSH_TARGETS else "commit"
