@@ -5,7 +5,7 @@
 # usage: jepsen-like/mixed-versions.sh [COMMIT] [options of `mneme drill upgrade`]
 #
 # COMMIT is ddd25f7, the first release, when none is given. It needs the repository's history. The
-# earlier build is kept in .build-COMMIT for the next time; its checkout is removed.
+# earlier build is unoptimised, to save time, and is kept in .build-COMMIT; its checkout is removed.
 set -euo pipefail
 
 commit=ddd25f7
@@ -25,11 +25,11 @@ if ! commit=$(git -C "$root" rev-parse --verify --quiet "$commit^{commit}"); the
 fi
 
 built=$root/.build-${commit:0:12}
-if ! [[ -x $built/release/mneme ]]; then
+if ! [[ -x $built/debug/mneme ]]; then
     tree=$(mktemp -d)
     trap 'git -C "$root" worktree remove --force "$tree"' EXIT
     git -C "$root" worktree add --quiet --detach "$tree" "$commit"
     (cd "$tree" && scripts/packages fetch)
-    swift build -c release --product mneme --package-path "$tree" --scratch-path "$built"
+    swift build --disable-index-store --product mneme --package-path "$tree" --scratch-path "$built"
 fi
-"$mneme" drill upgrade --from "$built/release/mneme" "$@"
+"$mneme" drill upgrade --from "$built/debug/mneme" "$@"

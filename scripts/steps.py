@@ -76,7 +76,7 @@ STEPS = [
     campaign("failover", "--repetitions 3"),
     campaign("membership"),
     campaign("freshness"),
-    campaign("upgrade", requires=HISTORY),
+    campaign("upgrade", load=Load.EXCLUSIVE, requires=HISTORY),
 
     campaign("mcp-clients"),
     Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),
