@@ -15,6 +15,7 @@ extension Table {
     static let removedIDNamespaces = Table(
         46, "former_id_namespaces", key: ["id", "namespace"], [], move: .stays, export: .omitted, erase: .nothing)
     /// The parent that a namespace inherits instructions from, if an administrator of the parent has named it.
+    /// A row grants access, so like API keys it is not exported.
     static let namedParents = Table(
         47, "named_parents", key: ["namespace", "parent"], [],
         move: .carried(with: .standard, by: "namespace", order: 3), export: .omitted, erase: .nothing)

@@ -3,7 +3,7 @@ import Synchronization
 
 /// Finds unused ports on 127.0.0.1.
 ///
-/// Processes that use this type avoid each other's ports. Another program may still take one first.
+/// Processes that use this type avoid each other's last 64 ports. Another program may still take one first.
 public enum LoopbackPorts {
     /// These ports are below the kernel's ephemeral range, so that a killed node finds its port still free when it
     /// restarts.

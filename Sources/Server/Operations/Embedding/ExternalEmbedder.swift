@@ -50,7 +50,8 @@ public final class ExternalEmbedder: Sendable {
 
     /// The same model on other hardware or with other rounding stays above this cosine similarity.
     private static let sameModelSimilarity: Float = 0.98
-    private static let backoff = Backoff(milliseconds: 250...5_000)
+    private static let pauseMillisecondsMax: UInt64 = 5_000
+    private static let backoff = Backoff(milliseconds: 250...pauseMillisecondsMax)
     /// Queries wait behind a batch in the endpoint's server, so batches are sized to take about this long.
     private static let batchTimes = Duration.milliseconds(400)...Duration.milliseconds(800)
     /// A token is at least one byte, and OpenAI accepts 300,000 tokens in a request.
@@ -323,7 +324,7 @@ public final class ExternalEmbedder: Sendable {
             let now = ContinuousClock.now
             if let pause = failure.pause { state.quietUntil = max(state.quietUntil, now + pause) }
             // A check can succeed while batches keep failing, so only a long time without failures ends the backoff.
-            if now > state.failedAt + .seconds(10) { state.backoff = Self.backoff }
+            if now > state.failedAt + .milliseconds(2 * Self.pauseMillisecondsMax) { state.backoff = Self.backoff }
             state.failedAt = now
             // Requests that fail together count as one failure.
             if state.failure == nil || now >= state.nextCheck { state.nextCheck = now + state.backoff.next() }

@@ -61,12 +61,12 @@ struct RowSelection {
     static let vectors = [RowSelection(.vectors, by: "row"), RowSelection(.passages, by: "row")]
 
     private static let byKind: [[RowSelection]] = ItemKind.allCases.map { kind in
-        if kind == .outcome { return [RowSelection(.outcomes, by: "key")] }
+        let converted = kind == .outcome ? [RowSelection(.outcomes, by: "key")] : []
         let selections = Table.all.compactMap { table -> (order: Int, rows: RowSelection)? in
             guard case .carried(kind.isOfMemory ? .live : kind, let column, let order) = table.move else { return nil }
             return (order, RowSelection(table, by: column))
         }
-        return selections.sorted { $0.order < $1.order }.map(\.rows)
+        return converted + selections.sorted { $0.order < $1.order }.map(\.rows)
     }
 
     static func carried(with kind: ItemKind) -> [RowSelection] { byKind[Int(kind.rawValue)] }
