@@ -13,6 +13,9 @@ PUSH_TARGETS = [
 
 # Slow Swift tests, as patterns for the start of `Target.Suite/test`. The first that matches decides.
 SLOW_TESTS = {
+    "RaftCoreTests.ChaosTests/(membership|leases)": "push",
+    "RaftTests.SimulationTests/`bugs 42 and 59": "push",
+    "StateMachineTests.ApplyLimitTests/`a command that overflows the text buffer": "push",
     "EndToEndTests.OutageFederationTests/`a thousand mixed changes": "release",
     "EndToEndTests.VolumeFederationTests/`(10,000 rows|large rows are pulled from a peer`)": "release",
 }
