@@ -9,7 +9,7 @@ class Load(enum.Enum):
 
     # Has no deadlines, and runs on the CPU time that the other steps leave idle.
     BACKGROUND = enum.auto()
-    # Runs real nodes and mostly waits for them, so one such step runs for each core.
+    # Runs real nodes and mostly waits for them, so one more such step runs than there are cores.
     SHARED = enum.auto()
     # Has deadlines and needs every core. Only background steps run beside it.
     EXCLUSIVE = enum.auto()
@@ -38,6 +38,8 @@ MICROMAMBA = Requirement("micromamba", "command -v micromamba")
 CONTAINERS = Requirement("root, namespaces and micromamba", f"{NAMESPACES.probe} && {MICROMAMBA.probe}")
 PGVECTOR = Requirement("micromamba, or pgvector in POSTGRES_BIN", f'[ -n "$POSTGRES_BIN" ] || {MICROMAMBA.probe}')
 HISTORY = Requirement("the repository's history", "git cat-file -e 'ddd25f7^{commit}'")
+HARNESS = ".build/release/mneme-jepsen"
+MODEL = ".build/test-models/mneme/model"
 MUTANTS = ("build", "build-mutants")
 
 
@@ -63,15 +65,21 @@ STEPS = [
     Step("build-tests", "scripts/swift build --build-tests", Load.BACKGROUND),
 
     campaign("chaos", "--seconds 10"),
-    campaign("cases"),
+    # `chaos` runs some of the same cases, in the default directory.
+    campaign("cases", "--results .build/jepsen-cases"),
     campaign("power", "--cycles 10"),
     campaign("fleet-chaos", "--seconds 40"),
     campaign("mesh-chaos", "--seconds 15"),
     campaign("mesh-titles", "--seconds 10"),
-    campaign("matrix", "--nodes 3 --seconds 8 --workloads approvals,keys,lives,policies,rules --mixes processes"),
-    Step("small-disks", make("matrix", "--small-disks 96 --nodes 3 --rate 40 --seconds 20 --workloads set --mixes disks")),
-    Step("chaos-tls", ".build/release/mneme-jepsen run --tls --seconds 10"),
-    Step("chaos-namespaces", ".build/release/mneme-jepsen run --namespaces --seconds 10", requires=NAMESPACES),
+    # The workloads that no other step runs.
+    campaign(
+        "matrix", "--nodes 3 --seconds 8 --mixes processes --workloads "
+        "approvals,backup,claims,expiry,keys,leased-reads,lives,policies,rights,rules,sessions,signatures"),
+    Step("meaning", f"{HARNESS} run --workload meaning --nodes 3 --rate 30 --seconds 10 --model {MODEL}"),
+    Step("small-disks", f"{HARNESS} matrix --small-disks 96 --nodes 3 --rate 40 --workloads set --mixes disks"),
+    Step("sabotage", f"{HARNESS} sabotage"),
+    Step("chaos-tls", f"{HARNESS} run --tls --seconds 10"),
+    Step("chaos-namespaces", f"{HARNESS} run --namespaces --seconds 10", requires=NAMESPACES),
     campaign("agents", "--memories 200"),
     campaign("failover", "--repetitions 3"),
     campaign("membership"),
@@ -87,7 +95,7 @@ STEPS = [
     campaign("try-packages", requires=CONTAINERS),
     campaign("try-index", "--rounds 7", requires=PGVECTOR),
     campaign("mutants-index", builds=MUTANTS),
-    # One bug from each group of BlackBoxMutant.swift. All of them take half an hour.
+    # A sample of every group in BlackBoxMutant.swift. `chaos` and `matrix` run the same workloads without a bug.
     campaign(
         "mutants-real", "--minutes 3 --only M13,M15,M12,M30,M32,M43,M68,M69,M86,M104,M120,M124,M128,M131,M134",
         builds=MUTANTS),

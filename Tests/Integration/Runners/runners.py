@@ -61,6 +61,13 @@ STEPS = [
         self.check(0, ["build", "a"])
         self.check(0, [])
 
+    def test_a_failure_is_not_replaced_by_a_skip(self):
+        self.append("scripts/steps.py", 'STEPS[1:] = [step("a", requires=Requirement("it", "[ -e .build/break-a ]"))]')
+        self.append(".build/break-a", "")
+        self.check(1, ["build", "a"])
+        (self.path / ".build/break-a").unlink()
+        self.check(1, [])
+
     def test_a_changed_file_invalidates_the_results(self):
         self.check(0, ["build", "a", "b"])
         self.append("new file", "")
