@@ -68,16 +68,26 @@ extension NamedCase {
 
     @Sendable private static func lifetimes(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c) = (fixture.a, fixture.b, fixture.c)
-        // 1. M and N have a TTL of three seconds. M is recalled on A only, which extends its expiry.
+        // 1. M and N expire in five seconds. They are imported, because a recall never extends an expiry that was set
+        // by a store. M is recalled on A only, which extends its expiry.
         try await fixture.makeLeader(b)
-        let m = try await a.create("M", ["content": "walnut", "ttl_secs": 3])
-        let n = try await a.create("N", ["content": "harbour", "ttl_secs": 3])
+        let (m, n) = ("walnut", "harbour")
+        let now = JSONValue.string(UnixSeconds.text(UnixSeconds.now))
+        let end = JSONValue.string(UnixSeconds.text(UnixSeconds.now + 5))
+        for (id, title) in [(m, "M"), (n, "N")] {
+            let row: JSONValue = [
+                "id": .string(id), "title": .string(title), "content": .string(id), "namespace": "cases", "tier": "mid",
+                "tags": [], "priority": 5, "confidence": 1.0, "source": "api", "access_count": 0, "created_at": now,
+                "updated_at": now, "expires_at": end,
+            ]
+            try await a.send("POST", "/api/v1/import", ["memories": [row]]).expect(200)
+        }
         let short = await a.memory(m, "expires_at")
         let term = await fixture.mneme.status(of: b.index)?.term
         let recalled = await a.read("/api/v1/recall?context=walnut&namespace=cases")
         try fixture.requireSetup("A recalled M", recalled["memories"].arrayValue?.first?["id"] == .string(m))
         try await fixture.eventually("M lives longer") { () async throws(CaseFailure) in
-            if await a.memory(m, "expires_at") != short { return true }
+            if await ![short, .null].contains(a.memory(m, "expires_at")) { return true }
             // A recall is reported to the leader only once, so it may be lost if the leader changes.
             try fixture.requireSetup(
                 "B was the leader throughout", await fixture.mneme.status(of: b.index)?.term == term)
@@ -85,7 +95,7 @@ extension NamedCase {
         }
         // 2. All nodes must agree on the new expiry.
         let long = try await fixture.everywhere("M's expiry") { await $0.memory(m, "expires_at") }
-        // 3. After three seconds, garbage collection is requested at C. It must remove N and keep M on every node.
+        // 3. After five seconds, garbage collection is requested at C. It must remove N and keep M on every node.
         try await fixture.eventually("N has expired") { () async throws(CaseFailure) in await c.titles() == ["M"] }
         try await c.send("POST", "/api/v1/gc").expect(200)
         try await fixture.everywhere("N", is: .null) { await $0.memory(n) }

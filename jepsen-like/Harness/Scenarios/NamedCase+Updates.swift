@@ -163,7 +163,7 @@ extension NamedCase {
             ]
         }
         let importRow: @Sendable (CaseNode, JSONValue) async -> CaseReply = {
-            await $0.send("POST", "/api/v1/import", $1)
+            await $0.send("POST", "/api/v1/import?on_conflict=replace", $1)
         }
         // 1. A receives c and then b, and C receives b and then c. The last to arrive must win, not the larger id.
         for (node, title, order) in [(a, "P", ["a", "c", "b"]), (c, "Q", ["a", "b", "c"])] {
