@@ -66,6 +66,15 @@ public struct RulesScenario {
         }
     }
 
+    /// Whether the leader's garbage collection has archived a memory of this scenario, which the model cannot predict.
+    /// Returns nil if no node responds.
+    func wasCollected() async -> Bool? {
+        let reply = await send(ClientRequest(method: "GET", target: "/api/v2/audit?limit=1000&namespace=\(tenant)"))
+        return reply.map { reply in
+            (reply.body["changes"]?.arrayValue ?? []).contains { $0["kind"] == "expired" && $0["agent_id"] == .null }
+        }
+    }
+
     // MARK: Requests
 
     /// Sends a request as the current caller. All agents number their idempotency keys the same way, and one write in

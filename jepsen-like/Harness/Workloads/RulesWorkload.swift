@@ -11,7 +11,7 @@ public struct RulesWorkload: Workload {
     public let summary =
         "random requests through all nodes must agree with a model of visibility, permissions and expiry"
     /// Effectively disables periodic garbage collection, because the model must know when an expired memory is
-    /// collected.
+    /// collected. One collection still follows each start, and ends the scenarios that it affects.
     public let serveArguments = ["--gc-interval", "86400"]
     private static let steps = 100
     private static let attemptsMax = 12
@@ -63,6 +63,7 @@ public struct RulesWorkload: Workload {
                 } catch {
                     isRunning = false
                     guard case .disagreement(let text) = error else { return .unknown("no node responded") }
+                    guard await scenario.wasCollected() == false else { return .unknown("the model may be outdated") }
                     return .ok(["disagreement": .string(text)], version: nil, index: nil)
                 }
             }
