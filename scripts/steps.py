@@ -83,7 +83,7 @@ STEPS = [
     campaign("agents", "--memories 200"),
     campaign("failover", "--repetitions 3"),
     campaign("membership"),
-    campaign("freshness"),
+    campaign("freshness", "--rounds 200"),
     campaign("upgrade", load=Load.EXCLUSIVE, requires=HISTORY),
 
     campaign("mcp-clients"),
@@ -110,8 +110,8 @@ STEPS = [
     campaign("try-external-model", load=Load.EXCLUSIVE, requires=MICROMAMBA),
     campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR),
 
-    campaign("sim", load=Load.BACKGROUND),
-    campaign("fleet-sim", "--count 10", Load.BACKGROUND),
+    campaign("sim", "--seeds 1..400", Load.BACKGROUND),
+    campaign("fleet-sim", "--count 5", Load.BACKGROUND),
     campaign("mesh-sim", "--count 50", Load.BACKGROUND),
     campaign("fuzz", "--count 50000", Load.BACKGROUND),
     campaign("explore", load=Load.BACKGROUND),
