@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func `a level reaches its released schema version, in one entry or in several`() throws {
-        let versions: [Int64] = [2, 2, 3, 5, 7, 9, 11, 11, 13, 15, 17, 19, 21]
+        let versions: [Int64] = [2, 2, 3, 5, 7, 9, 11, 11, 13, 15, 17, 19, 21, 23]
         let gradual = try TestStore()
         for (level, version) in zip(UInt16(0)..., versions) {
             for test in [gradual, try TestStore()] {
