@@ -94,7 +94,8 @@ public final class StoreRun: @unchecked Sendable {
             if hasSmallDisks { recordProblems() }
             return !ledger.findings.isEmpty
         }
-        if ledger.findings.isEmpty { healAndConverge() }
+        // The final checks read the stores, so a disk fault that is still active would hide the findings.
+        if ledger.findings.isEmpty { healAndConverge() } else { cluster.ids.forEach(repairDisk) }
         return try checkResults()
     }
 
@@ -230,13 +231,17 @@ public final class StoreRun: @unchecked Sendable {
 
     // MARK: Final checks
 
+    private func repairDisk(of id: NodeID) {
+        if cluster.node(id).disk.isPowerLost { cluster.crash(id, .powerLoss) }
+        cluster.node(id).disk.clearFaults()
+        if hasSmallDisks { cluster.node(id).disk.setCapacity(bytes: diskBytes) }
+    }
+
     private func healAndConverge() {
         faultsHaveEnded = true
         cluster.network.healAll()
         for id in cluster.ids {
-            if cluster.node(id).disk.isPowerLost { cluster.crash(id, .powerLoss) }
-            cluster.node(id).disk.clearFaults()
-            if hasSmallDisks { cluster.node(id).disk.setCapacity(bytes: diskBytes) }
+            repairDisk(of: id)
             start(id)
         }
         let isEqual = cluster.run(forNanoseconds: 120_000_000_000) {
