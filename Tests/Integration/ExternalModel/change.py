@@ -9,7 +9,9 @@ usage: change.py MNEME MODEL.gguf [ROUNDS]
 import json
 import os
 import secrets
+import signal
 import sys
+import time
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
@@ -78,14 +80,20 @@ class Stage:
         return fetch(self.ports[1], f"/api/v1/recall?{query}")
 
 
-def change(stage: Stage, name: str, *options: str) -> None:
+def change(stage: Stage, writer: Process, name: str, *options: str) -> None:
     """Changes the model, and kills the leader before the switch."""
+    def has_switched() -> bool:
+        # At full speed, the drill can write faster than one thread embeds, and the switch would wait for its end.
+        writer.child.send_signal(signal.SIGSTOP)
+        time.sleep(0.8)
+        writer.child.send_signal(signal.SIGCONT)
+        return all((each["model"]["answering"] or "").startswith(name) for each in stage.statuses())
+
     print(stage.run("model", "use", name, *options, "--wait", "0"), end="")
     status = stage.statuses()[0]
     stage.cluster.restart(status["leader_id"] - 1)
     assert not (status["model"]["current"] or "").startswith(name), "the change was over before the leader was killed"
-    wait_for("the switch", lambda: all(
-        (each["model"]["answering"] or "").startswith(name) for each in stage.statuses()))
+    wait_for("the switch", has_switched)
     wait_for("recall by meaning", lambda: stage.recall("sailing vessel")["memories"][0]["title"] == "minutes")
 
 
@@ -103,10 +111,10 @@ def drill(stage: Stage, rounds: str) -> None:
     stage.store("minutes", "The budget was discussed again. " * 60 + "We sold the boat, with its mast and sails. " * 9)
     for number in range(100):
         stage.store(f"invoice {number}", f"Invoice {number} for office chairs was paid.")
-    change(stage, "wide", "--endpoint", stage.url)
+    change(stage, process, "wide", "--endpoint", stage.url)
     assert fetch(stage.ports[0], "/api/v1/capabilities")["models"]["embedding_dim"] == 768
     wait_for_writes(300)
-    change(stage, BUILT_IN)
+    change(stage, process, BUILT_IN)
     wait_for_writes(20)
     process.child.wait()
     report = json.loads(process.log().splitlines()[-1])
