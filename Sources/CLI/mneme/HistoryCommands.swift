@@ -64,8 +64,15 @@ struct RevertSubcommand: AsyncParsableCommand {
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         let page = try await cluster.keptHistory(id: id, before: nil, limit: 2)
         let isLive = page.state == "live"
-        guard let target = to ?? page.versions.dropFirst(isLive ? 1 : 0).first?.version else {
-            throw ToolError("no earlier version of \(page.id) is kept")
+        // A node of an earlier release does not name the previous version.
+        let listed = page.versions.dropFirst(isLive ? 1 : 0).first?.version
+        let previous = page.document["previous_version"].map(\.integerValue) ?? listed
+        guard let target = to ?? previous else {
+            throw ToolError(
+                listed == nil
+                    ? "no earlier version of \(page.id) is kept"
+                    : "the previous version of \(page.id) is not kept, or not visible to you; "
+                        + "choose another from 'mneme history' with --to")
         }
         // Without --to, the revert is conditional on the version just read, so that it overwrites no concurrent write.
         let current = isLive ? page.versions.first?.version : page.document["removed"]?["version"]?.integerValue

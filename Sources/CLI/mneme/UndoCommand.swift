@@ -36,11 +36,7 @@ struct UndoCommand: AsyncParsableCommand {
         let count = steps.count { $0["action"] != "skip" }
         if !client.json { show(steps, count: count) }
         let executes = count > 0 && !dryRun && (yes || confirms(count))
-        if executes {
-            for position in steps.indices where steps[position]["action"] != "skip" {
-                steps[position] = await execute(steps[position], cluster)
-            }
-        }
+        if executes { await execute(&steps, cluster) }
         let results = Dictionary(grouping: steps) { $0["result"]?.stringValue ?? "skipped" }.mapValues(\.count)
         if client.json {
             let document: JSONValue = ["executed": .bool(executes), "steps": .array(steps)]
@@ -62,7 +58,12 @@ struct UndoCommand: AsyncParsableCommand {
                 query.add(name, value)
             }
             let page = try await cluster.document("GET", "/api/v2/undo" + query.text)
-            if let count = page["other_changes"]?.integerValue, count > 0 {
+            let skipped = page["skipped_changes"]?.arrayValue ?? []
+            steps += skipped.map {
+                $0.adding("action", "skip").adding(
+                    "reason", .string("a change of kind '\($0.cell("kind"))' is not undone"))
+            }
+            if let count = page["other_changes"]?.integerValue, count > skipped.count {
                 Console.error(
                     "note: \(count) changes to links, aliases, standards, approvals or the archive are not undone")
             }
@@ -82,7 +83,7 @@ struct UndoCommand: AsyncParsableCommand {
                 step["reason"]?.stringValue ?? step["version"].map { "to version \($0.text)" } ?? "the agent created it"
             table.add(
                 [step.cell("action"), MemoryText.shortID(step.cell("id")), step.cell("namespace"), step.cell("title")]
-                    + [detail])
+                    + [detail + (step["needs_approval"] == true ? "; needs approval" : "")])
         }
         if !steps.isEmpty { print(block: table.text) }
         if count == 0 { print("nothing to undo for \(agent) since \(since)") }
@@ -94,24 +95,41 @@ struct UndoCommand: AsyncParsableCommand {
         return ["y", "yes"].contains(readLine()?.lowercased())
     }
 
+    /// Executes the steps. A step on a later page of the plan may free a title, so those that met a conflict are repeated
+    /// for as long as others succeed.
+    private func execute(_ steps: inout [JSONValue], _ cluster: MemoryClient) async {
+        let planned = steps
+        var open = steps.indices.filter { steps[$0]["action"] != "skip" }
+        var earlierCount = Int.max
+        while open.count < earlierCount {
+            earlierCount = open.count
+            var conflicts: [Int] = []
+            for position in open {
+                do throws(ClientError) {
+                    let isQueued = try await execute(planned[position], cluster)
+                    steps[position] = planned[position].adding("result", isQueued ? "queued for approval" : "undone")
+                } catch {
+                    steps[position] = planned[position].adding("result", "failed").adding("reason", .string("\(error)"))
+                    if case .refused(_, 409, _) = error { conflicts.append(position) }
+                }
+            }
+            open = conflicts
+        }
+        for step in steps where step["result"] == "failed" {
+            Console.error("not undone: \(step.cell("id")): \(step.cell("reason"))")
+        }
+    }
+
     /// Executes one step, unless its memory has changed since the plan was made.
-    /// - Returns: the step with its `result`.
-    private func execute(_ step: JSONValue, _ cluster: MemoryClient) async -> JSONValue {
+    /// - Returns: whether the write waits for approval.
+    private func execute(_ step: JSONValue, _ cluster: MemoryClient) async throws(ClientError) -> Bool {
         let id = step.cell("id")
         let current = step["current_version"]?.integerValue ?? 0
-        do throws(ClientError) {
-            var isQueued = false
-            if let version = step["version"]?.integerValue {
-                if case .queued = try await cluster.revert(id: id, to: version, expectedVersion: current) {
-                    isQueued = true
-                }
-            } else if case .queued = try await cluster.delete(id: id, expectedVersion: current) {
-                isQueued = true
-            }
-            return step.adding("result", isQueued ? "queued for approval" : "undone")
-        } catch {
-            Console.error("not undone: \(id): \(error)")
-            return step.adding("result", "failed").adding("reason", .string("\(error)"))
+        if let version = step["version"]?.integerValue {
+            if case .queued = try await cluster.revert(id: id, to: version, expectedVersion: current) { return true }
+        } else if case .queued = try await cluster.delete(id: id, expectedVersion: current) {
+            return true
         }
+        return false
     }
 }

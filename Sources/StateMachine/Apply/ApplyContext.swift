@@ -102,6 +102,23 @@ final class ApplyContext {
         try loadChangeStreamState()
     }
 
+    /// Creates a context on a read-only connection. It can evaluate policies, but lacks the counters to apply a command.
+    init(evaluatingOn database: Database) throws(StoreError) {
+        self.database = database
+        statements = try ApplyStatements(database)
+        digest = StateDigest()
+        meta = try Meta.read(database)
+        outcomeLedger = OutcomeLedger(options: StoreOptions())
+        textTailEntriesMax = 0
+        logTime = meta.applied.logTimeNanoseconds
+        agreedTime = try Self.readAgreedTime(database)
+        standardsCount = try database.integer("SELECT count(*) FROM standards")
+        nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
+        mayHaveSubtreePolicies = true
+        savedFleet = try SavedFleet(database)
+        subtreeRules = try SubtreeRules(database)
+    }
+
     func loadChangeStreamState() throws(StoreError) {
         guard meta.has(.changeStream) else { return }
         let counters = try ChangeCounters(database)

@@ -9,18 +9,23 @@ extension ApplyContext {
     func remove(
         _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
     ) throws(StoreError) {
+        let dependents = isArchived ? nil : try dependentRows(of: existing.memory)
         try recordCascades(of: existing.memory.id)
         try removeRow(existing)
         try removeLinks(of: existing.memory.id)
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
-        if meta.has(.policyEnforcement) { try removeIfPresent(.explicitExpiries, key: [.text(memory.id)]) }
+        if meta.has(.policyEnforcement), !meta.has(.historyFixes) {
+            try removeIfPresent(.explicitExpiries, key: [.text(memory.id)])
+        }
         try dropClaim(of: memory.id)
         // Add the tombstone first: its time must be later than the time at which the id was last brought back
         // (`PresenceTime`), which `cleanUpAfterRemoval` would delete.
         if meta.has(.mergeAndAuthFixes), kind == .deleted { try addTombstone(memory.id) }
         try cleanUpAfterRemoval(of: memory.id, in: memory.namespace)
-        try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory)
+        try record(
+            kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory,
+            dependents: dependents)
         try removeCopies(of: memory.id, last: memory)
         try recordRemovalOfOtherIDs(kind, of: memory)
     }
@@ -68,7 +73,9 @@ extension ApplyContext {
         try insertRow(memory)
         try recordLocalVersion(memory)
         if kind == .restored { try recordVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
-        try record(kind, id: memory.id, other: memory.namespace, subject: memory)
+        // The archived state leaves the archive, so the history keeps it from here on.
+        let before = kind == .restored && meta.has(.historyFixes) ? try database.archivedVersion(of: memory.id) : nil
+        try record(kind, id: memory.id, other: memory.namespace, before: before, subject: memory)
     }
 
     /// Inserts a memory exactly as it is, and records no change.

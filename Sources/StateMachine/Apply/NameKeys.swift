@@ -43,7 +43,7 @@ extension ApplyContext {
     }
 
     private func hasNameKeys(for name: String) -> Bool {
-        changeCounters != nil && (nameKeysCount > 0 || !ComposedText.isASCII(name))
+        meta.has(.changeStream) && (nameKeysCount > 0 || !ComposedText.isASCII(name))
     }
 
     // MARK: Maintaining the table

@@ -14,9 +14,13 @@ struct OutcomeOwners {
     private var usage: [[UInt8]: Usage] = [:]
     private var overShare = Set<[UInt8]>()
 
-    init(_ database: Database, options: StoreOptions) throws(StoreError) {
+    init(options: StoreOptions) {
         rowsShare = options.outcomeRowsMax / 2
         bytesShare = options.outcomeBytesMax / 2
+    }
+
+    init(_ database: Database, options: StoreOptions) throws(StoreError) {
+        self.init(options: options)
         let statement = try database.statement("SELECT key, length(outcome) FROM sessions")
         defer { statement.reset() }
         while try statement.step() { add(key: statement.text(0), rows: 1, bytes: statement.int64(1)) }

@@ -18,14 +18,19 @@ struct OutcomeLedger {
     private var rowsMax: Int64
     private var bytesMax: Int64
 
-    init(_ database: Database, options: StoreOptions) throws(StoreError) {
-        rows = try database.integer("SELECT count(*) FROM sessions")
-        outcomeBytes = try database.integer("SELECT coalesce(sum(length(outcome)), 0) FROM sessions")
+    init(options: StoreOptions) {
+        (rows, outcomeBytes) = (0, 0)
         ttlNanoseconds = Timestamp.adding(seconds: options.outcomeTTLSeconds, to: 0)
         rowsMax = options.outcomeRowsMax
         bytesMax = options.outcomeBytesMax
+        owners = OutcomeOwners(options: options)
+    }
+
+    init(_ database: Database, options: StoreOptions) throws(StoreError) {
+        self.init(options: options)
+        rows = try database.integer("SELECT count(*) FROM sessions")
+        outcomeBytes = try database.integer("SELECT coalesce(sum(length(outcome)), 0) FROM sessions")
         owners = try OutcomeOwners(database, options: options)
-        oldest = nil
         oldest = try OutcomeLedger.oldest(
             try database.statement("SELECT number, logged_at, length(outcome) FROM sessions ORDER BY number LIMIT 1"))
     }

@@ -13,6 +13,8 @@ struct AuthContext {
     var namespaces: NamespaceSet?
     /// Whether the command only adds rows, in which case the `notify` permission is enough to write to an inbox.
     var isSending = false
+    /// Whether the action being evaluated is a step of an undo: a revert, or the deletion of one named version.
+    var isUndoing = false
     var registration = RemoteRegistration()
 }
 

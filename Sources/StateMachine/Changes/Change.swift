@@ -66,7 +66,7 @@ public struct Change: Hashable, Sendable, Codable {
     /// Depending on the kind: the link's relation, the decision, or one of the markers `renamed`, `announced` and
     /// `otherID`.
     public var detail: String?
-    /// The memory before the change, or nil if it did not exist or is in the archive, or is no longer kept.
+    /// The memory before the change, or nil if it did not exist, went to the archive, or is no longer kept.
     public var before: Memory?
     /// The title of the memory, the link's source or the entity. It is nil once the text is no longer kept.
     public var title: String?

@@ -51,15 +51,16 @@ extension ApplyContext {
     ///   - other, detail: see `Change.other` and `Change.detail`.
     ///   - before: the memory before the change.
     ///   - subject: the changed memory, which saves looking it up. It is required if the memory has been removed.
+    ///   - dependents: the rows that were removed with `before`; see `DependentRows.swift`.
     func record(
         _ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil, before: Memory? = nil,
-        subject: Memory? = nil
+        subject: Memory? = nil, dependents: [DependentRow]? = nil
     ) throws(StoreError) {
         guard changeCounters != nil else { return }
         var change = Change(number: 0, kind: kind, id: id, other: other, detail: detail, before: before)
         if notifiesSubscribers, kind == .stored, detail == nil { change.detail = Change.announced }
         if meta.has(.history) { try database.locate(&change, subject: subject) }
-        try append(change)
+        try append(change, dependents: dependents == nil ? expiryRows(of: before) : dependents)
     }
 
     /// Records that removing a memory also removes one of its links, or its role as a namespace's standard (the memory
@@ -72,9 +73,10 @@ extension ApplyContext {
     }
 
     /// Inserts a change under the next number, with the current entry's time, caller and origin.
-    func append(_ change: Change) throws(StoreError) {
+    func append(_ change: Change, dependents: [DependentRow]? = nil) throws(StoreError) {
         var before = ByteWriter(capacity: change.before == nil ? 0 : 512)
         if let memory = change.before { OutcomeCodec.write(memory, to: &before) }
+        if let dependents { before.bodies(dependents) }
         var values: [Value] = [
             .null, .integer(entryTime), .integer(Int64(change.kind.rawValue)), .optional(caller),
             .optional(origin), .text(change.id), .optional(change.other), .optional(change.detail),

@@ -23,6 +23,9 @@ public struct CommandOptions: CommandBody {
     public var relation: String?
     /// The condition of a store. It cannot be combined with `isDryRun` or `step`.
     public var titleCondition: TitleCondition?
+    /// The version that a store or update brings back, from feature level 13 on. Apply sets it for a revert, and it is
+    /// encoded only with a request that waits for approval.
+    var revertedVersion: UInt64?
 
     public init() {}
 
@@ -40,10 +43,14 @@ public struct CommandOptions: CommandBody {
         writer.texts(explicitExpiryIDs)
         writer.optionalText(tierDefaultExpiry)
         writer.byte(replacesRank ? 1 : 0)
-        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise, 3 for conditional.
+        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise, 3 for conditional, 5 for a
+        // revert.
         if let titleCondition {
             writer.byte(3)
             titleCondition.write(to: &writer)
+        } else if let revertedVersion {
+            writer.byte(5)
+            writer.varint(revertedVersion)
         } else {
             writer.byte(isDryRun ? 1 : step == nil ? 0 : 2)
             if !isDryRun { step?.write(to: &writer) }
@@ -62,6 +69,7 @@ public struct CommandOptions: CommandBody {
         case 1: isDryRun = true
         case 2: step = try RemovalStep(from: &reader)
         case 3: titleCondition = try TitleCondition(from: &reader)
+        case 5: revertedVersion = try reader.varint("reverted version")
         case let other: throw reader.failure("mode: \(other) is unknown")
         }
         tags = try reader.tags()

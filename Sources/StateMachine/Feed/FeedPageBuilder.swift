@@ -200,7 +200,7 @@ private struct FeedPageBuilder {
                 change.before.map {
                     reader.canSee($0) && withheld.over($0.namespace).isEmpty && !isExpired($0.expiresAt)
                 } ?? false
-            if hasLeft || !wasShown { try addDependents(header) }
+            if hasLeft || !wasShown || change.kind == .restored { try addDependents(header) }
         case .linked, .unlinked, .invalidated:
             let key = LinkKey(sourceID: change.id, targetID: change.other ?? "", relation: change.detail ?? "")
             guard canSee(change.place), canSee(change.otherPlace), seen.insert(Item(key)).inserted

@@ -62,7 +62,11 @@ extension ApplyContext {
         guard bytes > 0 || values != unchanged else { return }
         try update(.placedChanges, values)
         let key = if case .text(let name) = values[namespace] { Self.usageKey(name) } else { Self.usageKey(nil) }
-        namespaceUsage[key]?.textBytes -= bytes
+        countText(bytes: -bytes, in: key)
+    }
+
+    func countText(bytes: Int64, in key: [UInt8]) {
+        namespaceUsage[key]?.textBytes += bytes
     }
 
     private func dropExcessTexts(in namespace: String?) throws(StoreError) {
@@ -175,5 +179,5 @@ extension ApplyContext {
     }
 
     /// Namespaces are compared by bytes, as SQLite does. Changes without one share a key that is not valid UTF-8.
-    private static func usageKey(_ namespace: String?) -> [UInt8] { namespace.map { Array($0.utf8) } ?? [0xFF] }
+    static func usageKey(_ namespace: String?) -> [UInt8] { namespace.map { Array($0.utf8) } ?? [0xFF] }
 }

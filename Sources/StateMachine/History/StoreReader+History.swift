@@ -33,6 +33,8 @@ public struct MemoryHistory: Hashable, Sendable {
     public var versions: [MemoryVersion]
     /// The `before` value for the next page, or nil on the last page.
     public var next: UInt64?
+    /// The version before the last change or removal, or nil if it is not kept or not visible.
+    public var previousVersion: UInt64?
 }
 
 extension ChangeKind {
@@ -72,12 +74,15 @@ extension Database {
             limit = current.version
         }
         let first = try firstChange(of: id, fromVersion: limit)
+        // A promotion by recall keeps the version, whose final state is therefore in a later change.
+        let isReplacement = has(.historyFixes) ? "detail IS NOT '\(Change.promotedByRecall)'" : "1"
         // A state is kept by the change that replaced it, so the search starts at the first change from `limit` on.
         let statement = try statement(
             """
             SELECT \(changeColumns) FROM changes WHERE id = ?1 AND length(before) > 0 AND number <= coalesce((
                 SELECT number | \((1 << Change.sequenceBits) - 1) FROM changes
-                WHERE id = ?1 AND number >= ?2 AND length(before) > 0 ORDER BY number LIMIT 1), \(Int64.max))
+                WHERE id = ?1 AND number >= ?2 AND length(before) > 0 AND \(isReplacement)
+                ORDER BY number LIMIT 1), \(Int64.max))
             ORDER BY number DESC
             """)
         defer { statement.reset() }
@@ -147,7 +152,33 @@ extension StoreReader {
                 history.state = canSee(archived) ? .archived : .moved
             }
         }
+        if history.state != .moved, let previous = try stateBeforeLastChange(of: id), canSee(previous) {
+            history.previousVersion = previous.version
+        }
         return history
+    }
+
+    /// Each namespace trims its own history, so the newest of the earlier states need not be the previous one.
+    private func stateBeforeLastChange(of id: String) throws(StoreError) -> Memory? {
+        let live = try memory(id: id)
+        if live == nil, let archived = try database.archivedVersion(of: id) { return archived }
+        guard let last = try database.lastWrite(of: id),
+            live.map({ $0.version == last.version }) ?? [.deleted, .expired].contains(last.kind)
+        else { return nil }
+        var previous: Memory?
+        // A store that brings a memory back has no earlier state, which leads on to the removal.
+        try database.scan(
+            """
+            SELECT \(database.changeColumns) FROM changes WHERE id = ?1 AND \(Change.isWriteSQL)
+            AND (before IS NOT NULL OR kind <> \(ChangeKind.stored.rawValue)) ORDER BY number DESC
+            """, [.text(id)]
+        ) { statement throws(StoreError) in
+            let state = try Change(statement).before
+            if state?.version == last.version { return true }
+            previous = state
+            return false
+        }
+        return previous
     }
 
     /// Resolves an id or an id prefix among the live, archived and deleted memories that this reader may see.

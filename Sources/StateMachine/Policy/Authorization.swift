@@ -19,11 +19,7 @@ extension ApplyContext {
         case .archive(let archive): return try evaluate(removing: archive.ids, by: callerName).refusal
         case .restore(let restore):
             guard let memory = try archivedRow(restore.id)?.memory, try canSee(memory) else { return .notFound }
-            if let refusal = try evaluateWithOwnerOverride(.store, in: memory.namespace, target: nil).refusal {
-                return refusal
-            }
-            guard memory.attestedBy == nil else { return nil }
-            return try denialReason(forUnsigned: memory, over: nil).map { .denied(reason: $0) }
+            return try refusal(ofRestoring: memory, asPermanent: true)
         case .consolidate(let merge):
             if let missing = try refusal(ofMissing: merge.ids) { return missing }
             let storing = try evaluate(.store, in: storedSpelling(merge.namespace), caller: merge.agentID, target: nil)

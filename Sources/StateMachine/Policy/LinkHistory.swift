@@ -74,6 +74,7 @@ extension ApplyContext {
         guard meta.has(.policyEnforcement) else { return }
         try recordRemovedID(id, in: namespace)
         guard try !isArchived(id), try memory(id: id) == nil else { return }
+        if meta.has(.historyFixes) { try removeIfPresent(.explicitExpiries, key: [.text(id)]) }
         if meta.has(.mergeAndAuthFixes), try !hasTombstone(id) { try removePresenceTime(of: id) }
         for link in try links(of: id, in: .archivedLinks) {
             try remove(.archivedLinks, key: link.key.values)

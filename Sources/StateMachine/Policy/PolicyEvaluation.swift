@@ -47,11 +47,9 @@ extension ApplyContext {
         if let reason = denialReason(forWritingIn: namespace) { return .deny(reason) }
         var (all, ruled) = (PolicyDecision.allow, PolicyDecision.allow)
         for policy in try policies(over: namespace) {
-            if case .rule = policy.source {
-                ruled = try ruled.and(decide(policy))
-            } else {
-                all = try all.and(decide(policy))
-            }
+            let decision = try decide(policy)
+            if auth.isUndoing, try mayUndo(despite: decision, of: policy) { continue }
+            if case .rule = policy.source { ruled = ruled.and(decision) } else { all = all.and(decision) }
         }
         // A subtree rule's approver decides in place of those of standards, unless the rule lets anyone approve.
         if all.needsApproval, case .queue(let approvers) = ruled, approvers.contains(where: { $0 != .human }) {
@@ -233,6 +231,17 @@ extension ApplyContext {
             return .allow
         }
         return try owners(of: policy).contains { Authorship.isSameAgent($0, callerName) } ? .allow : decision
+    }
+
+    /// A policy does not deny an undo to its owners. They still wait for approval, unless the caller is the named
+    /// approver, whose request nobody could approve.
+    private func mayUndo(despite decision: PolicyDecision, of policy: BoundPolicy) throws(StoreError) -> Bool {
+        switch decision {
+        case .allow: true
+        case .deny: try owners(of: policy).contains { Authorship.isSameAgent($0, callerName) }
+        case .queue:
+            if case .agent(let name) = policy.rules.approver { name.hasSameBytes(as: callerName) } else { false }
+        }
     }
 
     /// Returns the owners of a policy: the agent that set it, the author of the memory that holds it, and the approver

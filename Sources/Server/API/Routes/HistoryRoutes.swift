@@ -42,6 +42,7 @@ enum HistoryRoutes {
         let history = found.value
         let fields: JSONValue = [
             "id": .string(history.id), "next": history.next.map(JSONValue.number) ?? .null,
+            "previous_version": history.previousVersion.map(JSONValue.number) ?? .null,
             "removed": history.removal.map(document) ?? .null, "state": .string(history.state.rawValue),
         ]
         let bytes = history.versions.reduce(0) { $0 + $1.memory.estimatedBytes }
@@ -85,6 +86,7 @@ enum HistoryRoutes {
         let fields: JSONValue = [
             "complete_since": .nullable(plan.completeSinceNanoseconds.map(Timestamp.text(nanoseconds:))),
             "next": .nullable(plan.next), "other_changes": .count(plan.otherChanges),
+            "skipped_changes": .array(plan.skippedChanges.map(skippedDocument)),
         ]
         return try await call.response(
             fields, lists: ["steps": ListMember(plan.steps) { document($0) }], at: found.stamp)
@@ -149,10 +151,18 @@ enum HistoryRoutes {
         ]
     }
 
+    private static func skippedDocument(_ change: Change) -> JSONValue {
+        [
+            "id": .string(change.id), "kind": .string(change.kind.name), "namespace": .nullable(change.namespace),
+            "title": .nullable(change.title),
+        ]
+    }
+
     private static func document(_ step: UndoStep) -> JSONValue {
         let common: JSONValue = [
             "current_version": .number(step.last.version), "id": .string(step.last.id),
             "namespace": .nullable(step.last.namespace), "title": .nullable(step.last.title),
+            "needs_approval": .bool(step.needsApproval),
         ]
         switch step.action {
         case .revert(let version): return common.adding("action", "revert").adding("version", .number(version))
@@ -171,6 +181,7 @@ private enum Shapes {
     static let history: Shape = [
         "id": .text, "versions": .list(version), "state": .choice(["live", "archived", "deleted", "moved"]),
         "removed": Shape.object(["kind": .text, "at": .time, "agent_id": .text.orNull, "version": .count]).orNull,
+        "previous_version": .count.orNull.described("The version before the last change; null if it is not kept."),
         "next": .count.orNull.described("The `before` of the next page; null on the last page."),
     ]
 
@@ -178,10 +189,13 @@ private enum Shapes {
         "steps": .list([
             "id": .text, "namespace": .text.orNull, "title": .text.orNull,
             "action": .choice(["revert", "delete", "skip"]), "version?": .count, "reason?": .text,
+            "needs_approval": .flag.described("Whether a policy will queue the write."),
             "current_version": .count.described("Send it in `If-Match` with the revert or the deletion."),
         ]),
         "next": .text.orNull.described("The `after` of the next page; null on the last page."),
         "other_changes": .count.described("The agent's changes of links, standards and the like, which have no step."),
+        "skipped_changes": Shape.list(["id": .text, "kind": .text, "namespace": .text.orNull, "title": .text.orNull])
+            .described("The first 1,000 of those changes."),
         "complete_since": .time.orNull.described("Set if changes before this time may no longer be kept."),
     ]
 

@@ -60,12 +60,15 @@ extension MemoryOperations {
         }
     }
 
-    /// Returns a page of the writes that would undo an agent's changes. Nothing is changed.
+    /// Returns a page of the writes with which the caller would undo an agent's changes. Nothing is changed.
     public func undoPlan(_ request: UndoQuery, _ caller: Caller) async throws(OperationError) -> Stamped<UndoPlan> {
         try check(Validation.agentID(request.agentID), of: "agent_id")
         try requireOnlyShard(within: request.namespace, caller)
         try await requireLevel(FeatureLevel.history, for: "undo", caller)
-        return try await query("undo plan", caller) { (reader, _) throws(StoreError) in try reader.undoPlan(request) }
+        let agent = try agentID(of: caller)
+        return try await query("undo plan", caller) { (reader, now) throws(StoreError) in
+            try reader.undoPlan(request, for: .init(agentID: agent, permit: caller.permit, now: now.text))
+        }
     }
 
     /// Returns the cluster's limits on history, outcomes and the change stream.

@@ -84,6 +84,7 @@ extension ApplyContext {
         }
         let tagsMax = meta.has(.policyEnforcement) ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
         guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
+        let inherited = try inheritedLinks(of: sources.map(\.memory), by: command)
         for source in sources {
             // Federation peers receive a deletion, as they do from ai-memory v0.6.3. The local archive keeps the source
             // recoverable.
@@ -94,7 +95,37 @@ extension ApplyContext {
             try remove(source)
         }
         try insert(memory)
+        for link in inherited { try put(.archivedLinks, link.values) }
+        if !inherited.isEmpty { try restoreLinks(of: memory.id, at: command.at) }
         return .stored(id: memory.id, version: version, created: true)
+    }
+
+    /// Returns links from the summary to the live or archived memories that its sources supersede, which would otherwise
+    /// become current again. A source that another memory supersedes passes nothing on.
+    private func inheritedLinks(
+        of sources: [Memory], by command: ConsolidateCommand
+    ) throws(StoreError) -> [ImportedLink] {
+        guard meta.has(.historyFixes) else { return [] }
+        let ids = Set(command.ids.map { Array($0.utf8) })
+        var chains = try SuccessorChains(database, visibility: VisibilityScope(), now: command.at)
+        var inherited: [ImportedLink] = []
+        for source in sources {
+            guard try ids.contains(Array((chains.chain(after: source).last?.id ?? source.id).utf8)) else { continue }
+            for link in try links(of: source.id, in: .links) + links(of: source.id, in: .archivedLinks) {
+                let target = link.key.targetID
+                guard link.key.relation == SuccessorChains.relation, !ids.contains(Array(target.utf8)),
+                    link.validUntil.map({ Timestamp.isLater($0, than: command.at) }) ?? true
+                else { continue }
+                let live = try memory(id: target)?.memory
+                guard let old = live == nil ? try archivedRow(target)?.memory : live,
+                    old.namespace.hasSameBytes(as: source.namespace)
+                else { continue }
+                let key = LinkKey(sourceID: command.id, targetID: old.id, relation: link.key.relation)
+                inherited.append(
+                    ImportedLink(key: key, createdAt: command.at, validFrom: command.at, validUntil: link.validUntil))
+            }
+        }
+        return inherited
     }
 }
 

@@ -130,6 +130,7 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         let (queued, requestOptions) = try row.request()
         if !isFromPeer, let refusal = try reauthorize(pending: queued, token: row.token()) { return refusal }
+        options.revertedVersion = isFromPeer ? nil : requestOptions.revertedVersion
         options.replacesRank = requestOptions.replacesRank
         options.tierDefaultExpiry = Self.shifted(requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)
         options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
@@ -170,7 +171,7 @@ extension ApplyContext {
     /// Whether a queued store is the revert of a removed memory. Any other store has an id that was never used.
     private func isRevert(_ store: StoreCommand) throws(StoreError) -> Bool {
         guard meta.has(.history), try memory(id: store.id) == nil else { return false }
-        if try hasTombstone(store.id) { return true }
+        if try hasTombstone(store.id) || isReverting { return true }
         if try isArchived(store.id) { return true }
         return try database.lastWrite(of: store.id) != nil
     }
@@ -179,6 +180,12 @@ extension ApplyContext {
     private func refusal(
         ofApproving action: GovernedCommand.Action, _ row: PendingRow, at: String
     ) throws(StoreError) -> Outcome? {
+        if case .store(let store) = action, isReverting {
+            let lastVersion = try database.lastWrite(of: store.id)?.version ?? 0
+            guard try memory(id: store.id) == nil, lastVersion <= UInt64(clamping: row.number) else {
+                return .refused(.outdatedRequest, detail: store.id)
+            }
+        }
         if case .store(let store) = action, try isRevert(store),
             let holder = try titleHolder(store.namespace, store.title, at: at)
         {

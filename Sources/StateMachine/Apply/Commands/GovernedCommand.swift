@@ -124,7 +124,12 @@ extension ApplyContext {
     func evaluate(
         _ action: GovernedCommand.Action
     ) throws(StoreError) -> (decision: PolicyDecision, namespace: String, target: Memory?)? {
+        let isConditionalDeletion = action.kind == .delete && action.expectedVersion != nil
+        auth.isUndoing = isReverting || (meta.has(.historyFixes) && isConditionalDeletion)
+        defer { auth.isUndoing = false }
         switch action {
+        case .store(let store) where isReverting:
+            return (try evaluate(recreating: store), store.namespace, nil)
         case .store(let store):
             return (try evaluate(store, in: store.namespace, by: callerName), store.namespace, nil)
         case .delete(let delete):
@@ -144,7 +149,7 @@ extension ApplyContext {
     func perform(_ action: GovernedCommand.Action, caller: String) throws(StoreError) -> Outcome {
         switch action {
         case .store(let command):
-            return try storeAndNotify(command, caller: caller)
+            return try isReverting ? recreate(command) : storeAndNotify(command, caller: caller)
         case .delete(let command):
             return try delete(command)
         case .promote(let command):

@@ -23,8 +23,21 @@ public struct RestoreCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Restores the memory to the long tier without an expiry. If it was a namespace's standard (its instructions and
-    /// policy), it does not become that again.
+    func refusal(ofRestoring memory: Memory, asPermanent: Bool) throws(StoreError) -> Outcome? {
+        if let refusal = try evaluateWithOwnerOverride(.store, in: memory.namespace, target: nil).refusal {
+            return refusal
+        }
+        if meta.has(.historyFixes), asPermanent, memory.tier != .long || memory.expiresAt != nil,
+            let reason = try evaluateWithOwnerOverride(.promote, in: memory.namespace, target: memory).denialReason
+        {
+            return .denied(reason: reason + "; a restore promotes the memory, whereas a revert keeps its tier")
+        }
+        guard memory.attestedBy == nil else { return nil }
+        return try denialReason(forUnsigned: memory, over: nil).map { .denied(reason: $0) }
+    }
+
+    /// Restores the memory, to the long tier without an expiry unless this is a revert. If it was a namespace's standard
+    /// (its instructions and policy), it does not become that again.
     func restore(_ command: RestoreCommand) throws(StoreError) -> Outcome {
         guard var memory = try archivedRow(command.id)?.memory else { return .notFound }
         if try self.memory(id: memory.id) != nil { return .refused(.stillThere, detail: memory.id) }
@@ -32,12 +45,13 @@ extension ApplyContext {
         if let owner = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
             return .titleTaken(title: memory.title, namespace: memory.namespace, ownerID: owner.id)
         }
-        memory.tier = .long
-        memory.expiresAt = nil
+        if !isReverting { memory.tier = .long }
+        memory.expiresAt = isReverting ? memory.renewedExpiry(at: command.at) : nil
         memory.updatedAt = later(command.at, than: memory.updatedAt)
         memory.version = version
         try revive(memory.id)
         try insert(memory, as: .restored)
+        if isReverting, !options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
         try remove(.archive, key: [.text(memory.id)])
         try restoreLinks(of: memory.id, at: command.at)
         return .promoted(id: memory.id)

@@ -46,54 +46,87 @@ public struct RevertCommand: CommandDefinition {
 }
 
 extension ApplyContext {
+    /// The write that a revert comes to.
+    enum RevertWrite {
+        case perform(GovernedCommand.Action, state: Memory)
+        case restore
+        case refuse(Outcome)
+    }
+
+    /// Whether the current store, update or restore brings back a version exactly, with its tier and expiry.
+    var isReverting: Bool { options.revertedVersion != nil && meta.has(.historyFixes) }
+
+    /// Returns the version that is being brought back. The history may have dropped it during a wait for approval.
+    func revertedState(of id: String) throws(StoreError) -> Memory? {
+        guard let version = options.revertedVersion else { return nil }
+        return try database.version(version, of: id)
+    }
+
     fileprivate func revert(_ command: RevertCommand) throws(StoreError) -> Outcome {
-        guard let kept = try database.version(command.version, of: command.id), try canSee(kept) else {
-            return .refused(.versionMissing, detail: String(command.version))
-        }
-        let old = try withOwnSignatureOnly(kept)
-        func perform(_ action: GovernedCommand.Action) throws(StoreError) -> Outcome {
-            try governed(
-                GovernedCommand(action: action, caller: command.caller, pendingID: command.pendingID, at: command.at))
-        }
-        if let live = try memory(id: command.id)?.memory {
-            return try perform(.update(update(of: live, to: old, command)))
-        }
-        if let expected = command.expectedVersion, try database.lastWrite(of: command.id)?.version != expected {
-            return .refused(.changedSince, detail: command.id)
-        }
         let outcome: Outcome
-        if try isInArchive(kept) {
-            let restoring = RestoreCommand(id: command.id, at: command.at)
-            if let refusal = try authorize(.restore(restoring)) { return refusal }
-            outcome = try restore(restoring)
-        } else if let holder = try titleHolder(old.namespace, old.title, at: command.at) {
+        switch try prepare(command) {
+        case .refuse(let refusal): return refusal
+        case .restore: outcome = try restore(RestoreCommand(id: command.id, at: command.at))
+        case .perform(let action, let old):
             // A store would replace that memory's text.
-            guard try canSee(holder) else {
-                return .denied(reason: "the title belongs to a memory that is not visible")
+            if action.kind == .store, let holder = try titleHolder(old.namespace, old.title, at: command.at) {
+                guard try canSee(holder) else {
+                    return .denied(reason: "the title belongs to a memory that is not visible")
+                }
+                return .titleTaken(title: old.title, namespace: old.namespace, ownerID: holder.id)
             }
-            return .titleTaken(title: old.title, namespace: old.namespace, ownerID: holder.id)
-        } else {
-            outcome = try perform(.store(StoreCommand(recreating: old, at: command.at)))
+            outcome = try governed(
+                GovernedCommand(action: action, caller: command.caller, pendingID: command.pendingID, at: command.at))
+            if action.kind == .update { return outcome }
         }
         return try memory(id: command.id).map { .updated($0.memory) } ?? outcome
     }
 
+    /// Chooses the write for a revert, and sets its `options`. It changes no row, so an undo plan uses it too.
+    func prepare(_ command: RevertCommand) throws(StoreError) -> RevertWrite {
+        let missing = RevertWrite.refuse(.refused(.versionMissing, detail: String(command.version)))
+        guard let kept = try database.version(command.version, of: command.id), try canSee(kept) else { return missing }
+        if meta.has(.historyFixes) {
+            options.revertedVersion = kept.version
+            options.explicitExpiryIDs = try hadExplicitExpiry(kept) ? [kept.id] : []
+        }
+        let old = try withOwnSignatureOnly(kept)
+        if let live = try memory(id: command.id)?.memory {
+            return .perform(.update(try update(of: live, to: old, command)), state: old)
+        }
+        if isReverting, let place = try lastPlace(of: command.id), try !canSee(place: place) { return missing }
+        if let expected = command.expectedVersion, try database.lastWrite(of: command.id)?.version != expected {
+            return .refuse(.refused(.changedSince, detail: command.id))
+        }
+        guard try isInArchive(kept), let archived = try archivedRow(command.id)?.memory else {
+            return .perform(.store(StoreCommand(recreating: old, at: command.at)), state: old)
+        }
+        guard try canSee(archived) else { return .refuse(.notFound) }
+        return try refusal(ofRestoring: archived, asPermanent: false).map { .refuse($0) } ?? .restore
+    }
+
     /// Whether the archive has this state of a removed memory. A consolidation archives its sources, although it records
     /// their deletion.
-    private func isInArchive(_ state: Memory) throws(StoreError) -> Bool {
+    func isInArchive(_ state: Memory) throws(StoreError) -> Bool {
         if try database.archivedVersion(of: state.id)?.version == state.version { return true }
         guard let archived = try archivedRow(state.id) else { return false }
         return archived.reason == ArchiveInfo.consolidatedReason && archived.memory.updatedAt == state.updatedAt
     }
 
-    /// Returns the update that restores the text and rank of `old`. A tier is never lowered, and an expiry is never
-    /// brought forward.
+    /// Returns the update that restores `old`. Below feature level 13 it neither lowers the tier nor shortens the TTL.
     private func update(of live: Memory, to old: Memory, _ command: RevertCommand) throws(StoreError) -> UpdateCommand {
         var update = UpdateCommand(
             id: live.id, content: old.content, tags: old.tags, priority: old.priority, confidence: old.confidence,
             metadata: old.metadata, at: command.at, expectedVersion: command.expectedVersion)
         if !old.title.hasSameBytes(as: live.title) { update.title = old.title }
         if !old.namespace.hasSameBytes(as: live.namespace) { update.namespace = old.namespace }
+        if isReverting {
+            guard try !keepsLifetime(live, over: old, at: command.at) else { return update }
+            if old.tier != live.tier { update.tier = old.tier }
+            let expiry = old.renewedExpiry(at: command.at)
+            if expiry != live.expiresAt { update.expiresAt = expiry ?? "" }
+            return update
+        }
         let hasExpired = try isExpired(live, at: command.at)
         let wasShortened = live.expiresAt.map { expiry in
             old.expiresAt.map { Timestamp.isLater($0, than: expiry) } ?? true
@@ -102,6 +135,21 @@ extension ApplyContext {
             update.expiresAt = old.renewedExpiry(at: command.at) ?? ""
         }
         return update
+    }
+
+    /// Whether the tier and expiry stay as they are. A standard is permanent, and a revert takes back writes, not what
+    /// recalls have added to a default TTL.
+    private func keepsLifetime(_ live: Memory, over old: Memory, at: String) throws(StoreError) -> Bool {
+        if try isProtectedStandard(live) { return true }
+        guard let end = old.expiresAt, options.explicitExpiryIDs.isEmpty, live.expiresAfter(end), live.expiresAfter(at),
+            try !hasExplicitExpiry(id: live.id, expiry: live.expiresAt)
+        else { return false }
+        if live.expiresAt != nil {
+            return live.tier == old.tier && (live.accessCount > old.accessCount || !old.expiresAfter(at))
+        }
+        guard old.tier == .mid else { return false }
+        let promotion = try changeNumbers(of: live.id, where: "detail = '\(Change.promotedByRecall)'").last
+        return try promotion ?? 0 >= database.firstChange(of: live.id, fromVersion: old.version + 1)
     }
 
     /// Removes a signature that the caller could not send itself, because a revert is the caller's own write.
@@ -116,7 +164,7 @@ extension ApplyContext {
 
 extension Memory {
     /// Returns the expiry for a state that is brought back: its own if that has not passed, or else the same TTL again.
-    fileprivate func renewedExpiry(at: String) -> String? {
+    func renewedExpiry(at: String) -> String? {
         guard let text = expiresAt, !Timestamp.isLater(text, than: at), let expiry = Timestamp.parse(text),
             let written = Timestamp.parse(updatedAt), let now = Timestamp.parse(at)
         else { return expiresAt }

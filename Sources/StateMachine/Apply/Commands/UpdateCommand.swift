@@ -129,16 +129,22 @@ extension ApplyContext {
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
         let signature = meta.has(.accessKeys) ? command.signature : nil
         if let refusal = try sign(&updated, with: signature?.value, over: existing.memory) { return refusal }
-        if let expiry = command.expiresAt, try !echoesExpiry(command, of: existing.memory) {
+        var isExpiryExplicit = false
+        // The memory may have become a standard while a revert waited for approval.
+        let isExact = isReverting ? try !isProtectedStandard(updated) : false
+        if isExact {
+            try applyRevertedFields(of: command, to: &updated)
+            isExpiryExplicit = !options.explicitExpiryIDs.isEmpty
+        } else if !isReverting, let expiry = command.expiresAt, try !echoesExpiry(command, of: existing.memory) {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
-            try recordExplicitExpiry(updated)
+            if meta.has(.historyFixes) { isExpiryExplicit = true } else { try recordExplicitExpiry(updated) }
         } else if meta.has(.policyEnforcement), let tier = command.tier,
             tier == .long || updated.tier != existing.memory.tier
         {
             updated.expiresAt = try extendedExpiry(
                 of: existing.memory, requestedTier: tier, defaultExpiry: options.tierDefaultExpiry)
         }
-        if let metadata = command.metadata, signature?.keepsMetadata != true {
+        if !isExact, let metadata = command.metadata, signature?.keepsMetadata != true {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
             updated.metadata =
                 meta.has(.changeStream) ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
@@ -150,7 +156,17 @@ extension ApplyContext {
         updated.version = version
         updated = try sealed(updated, over: existing.memory)
         try write(updated, over: existing)
+        // This follows the write, whose change records whether the earlier expiry was explicit.
+        if isExpiryExplicit { try recordExplicitExpiry(updated) }
         return .updated(updated)
+    }
+
+    /// Sets the fields that an ordinary update cannot take back.
+    private func applyRevertedFields(of command: UpdateCommand, to memory: inout Memory) throws(StoreError) {
+        memory.tier = command.tier ?? memory.tier
+        memory.source = try revertedState(of: memory.id)?.source ?? memory.source
+        memory.metadata = command.metadata ?? memory.metadata
+        if let expiry = command.expiresAt { memory.expiresAt = expiry.isEmpty ? nil : expiry }
     }
 
     /// Whether the client sent back the default expiry that it read, which does not set an explicit one.

@@ -1,0 +1,120 @@
+// Keeps the rows of other tables that belong to an earlier version, so that a revert can bring them back.
+//
+// From feature level 13 on, they follow the memory in a change's `before`. They are therefore trimmed, moved, purged and
+// erased with its text.
+
+extension ApplyContext {
+    typealias DependentRow = MovedItem.Row
+
+    /// Returns the row that marks a memory's expiry as explicit, or nil if there is none.
+    func expiryRows(of memory: Memory?) throws(StoreError) -> [DependentRow]? {
+        guard meta.has(.historyFixes), let memory, try hasExplicitExpiry(id: memory.id, expiry: memory.expiresAt) else {
+            return nil
+        }
+        return [DependentRow(.explicitExpiries, [.text(memory.id), .optional(memory.expiresAt)])]
+    }
+
+    /// Returns the rows that a deletion takes with the memory. All links are given as rows of `archived_links`.
+    func dependentRows(of memory: Memory) throws(StoreError) -> [DependentRow]? {
+        guard meta.has(.historyFixes) else { return nil }
+        var found = try expiryRows(of: memory) ?? []
+        found += try rows(Self.aliasesSQL, [.text(memory.id)]) { DependentRow(.aliases, $0) }
+        for link in try links(of: memory.id, in: .links) + links(of: memory.id, in: .archivedLinks) {
+            found.append(DependentRow(.archivedLinks, link.values))
+            for table in [Table.linkHistory, .linkSignatures] {
+                found += try rows(
+                    "SELECT * FROM \(table.name) WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3 ORDER BY 4",
+                    link.key.values
+                ) { DependentRow(table, $0) }
+            }
+        }
+        return found
+    }
+
+    private static let aliasesSQL = RowSelection(.aliases, by: "entity_id").rowsSQL
+
+    /// Whether a client had set the expiry of this version.
+    func hadExplicitExpiry(_ state: Memory) throws(StoreError) -> Bool {
+        if try hasExplicitExpiry(id: state.id, expiry: state.expiresAt) { return true }
+        let replacement = try row(
+            "SELECT number FROM changes WHERE id = ?1 AND number >= ?2 AND length(before) > 0 ORDER BY number LIMIT 1",
+            [.text(state.id), .integer(database.firstChange(of: state.id, fromVersion: state.version + 1))]
+        ) { $0.int64(0) }
+        let marker = DependentRow(.explicitExpiries, [.text(state.id), .optional(state.expiresAt)])
+        return try replacement.flatMap(keptState)?.rows?.contains(marker) ?? false
+    }
+
+    /// Brings back the aliases and links that a removal took. The links are put in the archive, for `restoreLinks`.
+    func restoreDependentRows(of removal: Change) throws(StoreError) {
+        guard let kept = try keptState(removal.number) else { return }
+        let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: removal) }
+        for row in rows {
+            guard let table = row.table, table.number != Table.explicitExpiries.number else { continue }
+            let texts = row.values.map(\.asText)
+            if table.number == Table.aliases.number {
+                _ = try add(ImportedAlias(entityID: texts[0], alias: texts[1], createdAt: texts[2]))
+                continue
+            }
+            let otherID = texts[0].hasSameBytes(as: removal.id) ? texts[1] : texts[0]
+            let live = try memory(id: otherID)?.memory
+            if let other = live == nil ? try archivedRow(otherID)?.memory : live {
+                if mayChange(other.namespace) { try put(table, row.values) }
+            } else if let deletion = try database.lastWrite(of: otherID) {
+                try keep(row, with: deletion)
+            }
+        }
+    }
+
+    /// Passes a link on to its other end, which is deleted too, so that the order of two reverts does not matter.
+    private func keep(_ row: DependentRow, with deletion: Change) throws(StoreError) {
+        guard let kept = try keptState(deletion.number), mayChange(kept.memory.namespace) else { return }
+        var before = ByteWriter(capacity: kept.byteCount + 256)
+        OutcomeCodec.write(kept.memory, to: &before)
+        let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: deletion) }
+        before.bodies(rows.filter { $0 != row } + [row])
+        try update(Table.changes.view(key: ["number"], ["before"]), [.integer(deletion.number), .blob(before.bytes)])
+        countText(bytes: Int64(before.bytes.count - kept.byteCount), in: Self.usageKey(deletion.namespace))
+    }
+
+    /// Returns the links of a memory that was deleted below feature level 13. The stream does not have their validity,
+    /// so those that were ever invalidated are left out.
+    private func linksRecorded(with removal: Change) throws(StoreError) -> [DependentRow] {
+        let at = Timestamp.text(nanoseconds: removal.atNanoseconds)
+        return try rows(
+            """
+            SELECT id, other, detail FROM changes c WHERE \(Change.cascadesSQL) AND kind = \(ChangeKind.unlinked.rawValue)
+            AND NOT EXISTS (SELECT 1 FROM changes WHERE id = c.id AND other = c.other AND detail = c.detail
+                AND kind = \(ChangeKind.invalidated.rawValue))
+            ORDER BY number
+            """, [.integer(removal.number)]
+        ) { DependentRow(.archivedLinks, [$0.value(0), $0.value(1), $0.value(2), .text(at), .text(at), .null, .null]) }
+    }
+
+    private func keptState(
+        _ number: Int64
+    ) throws(StoreError) -> (memory: Memory, rows: [DependentRow]?, byteCount: Int)? {
+        let bytes = try row("SELECT before FROM changes WHERE number = ?1", [.integer(number)]) { $0.blob(0) }
+        guard let bytes, !bytes.isEmpty else { return nil }
+        var reader = ByteReader(bytes)
+        do throws(CodecError) {
+            let memory = try OutcomeCodec.readMemory(from: &reader)
+            guard reader.remaining > 0 else { return (memory, nil, bytes.count) }
+            return (memory, try reader.bodies("rows", countMax: bytes.count, as: DependentRow.self), bytes.count)
+        } catch {
+            throw StoreError(doing: "read change \(number)", message: "the previous memory cannot be decoded: \(error)")
+        }
+    }
+}
+
+extension Change {
+    /// An SQL condition for the changes that were caused by the removal with the number `?1`, which they precede.
+    static let cascadesSQL = """
+        origin = '\(cascade)' AND number < ?1 AND number >= coalesce((
+            SELECT number FROM changes WHERE number < ?1 AND number >= (?1 >> \(sequenceBits) << \(sequenceBits))
+            AND \(isHistorySQL) ORDER BY number DESC LIMIT 1), ?1 >> \(sequenceBits) << \(sequenceBits))
+        """
+}
+
+extension MovedItem.Row {
+    fileprivate init(_ table: Table, _ values: [Value]) { self.init(tableNumber: table.number, values: values) }
+}
