@@ -32,6 +32,12 @@ extension ApplyContext {
         try row("SELECT 1 FROM archive WHERE id = ?1", [.text(id)]) { _ in true } ?? false
     }
 
+    /// Whether a consolidation has archived this state of a memory, although it records a deletion.
+    func isConsolidated(_ memory: Memory) throws(StoreError) -> Bool {
+        guard meta.has(.policyEnforcement), let archived = try archivedRow(memory.id) else { return false }
+        return archived.reason == ArchiveInfo.consolidatedReason && archived.memory.updatedAt == memory.updatedAt
+    }
+
     func archivedRow(_ id: String) throws(StoreError) -> ArchivedMemory? {
         try row("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchivedMemory($0) }
     }

@@ -14,6 +14,7 @@ extension ApplyContext {
                 .text(link.validFrom ?? createdAt), .optional(link.validUntil), .optional(link.observedBy),
             ])
         try record(.linked, id: key.sourceID, other: key.targetID, detail: key.relation)
+        if link.validUntil == nil { try removeBypassLinks(replacedBy: key) }
         return true
     }
 

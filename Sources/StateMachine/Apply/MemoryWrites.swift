@@ -10,6 +10,8 @@ extension ApplyContext {
         _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
     ) throws(StoreError) {
         let dependents = isArchived ? nil : try dependentRows(of: existing.memory)
+        let isDeleted = isArchived ? false : try !isConsolidated(existing.memory)
+        if isDeleted { try addBypassLinks(around: existing.memory.id, in: existing.memory.namespace) }
         try recordCascades(of: existing.memory.id)
         try removeRow(existing)
         try removeLinks(of: existing.memory.id)

@@ -76,7 +76,9 @@ extension ApplyContext {
         guard try !isArchived(id), try memory(id: id) == nil else { return }
         if meta.has(.historyFixes) { try removeIfPresent(.explicitExpiries, key: [.text(id)]) }
         if meta.has(.mergeAndAuthFixes), try !hasTombstone(id) { try removePresenceTime(of: id) }
-        for link in try links(of: id, in: .archivedLinks) {
+        let archived = try links(of: id, in: .archivedLinks)
+        if !archived.isEmpty { try addBypassLinks(around: id, in: namespace) }
+        for link in archived {
             try remove(.archivedLinks, key: link.key.values)
             try removeHistory(link.key.values)
         }

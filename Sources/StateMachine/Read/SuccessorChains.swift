@@ -2,6 +2,7 @@
 ///
 /// A link counts while it is valid and its source is live, visible and in the namespace of its target. Linking needs
 /// the right to write only the source, so a link from another namespace would let an outsider displace a memory.
+/// From feature level 13 on, a chain passes over archived and expired memories.
 struct SuccessorChains {
     struct Successor {
         var id: String
@@ -13,8 +14,13 @@ struct SuccessorChains {
     /// The number of links followed from one memory.
     static let lengthMax = 256
 
-    private let statement: Statement
-    private let arguments: [QueryParts.Argument]
+    /// Selects sources of links. It takes the target's id and namespace after these arguments.
+    private typealias Query = (statement: Statement, arguments: [QueryParts.Argument])
+
+    private let live: Query
+    private var liveBehindArchived: Query?
+    /// The sources that are archived or expired.
+    private var absent: Query?
     /// The direct successors that were looked up, by id. Several hits of a recall are often in one chain.
     private var known: [String: Successor?] = [:]
 
@@ -24,16 +30,28 @@ struct SuccessorChains {
         // A link that is valid from its creation counts at once, even if this node's clock is behind its author's.
         parts.require("(links.valid_from IS NULL OR links.valid_from <= max(?, links.created_at))", .text(now))
         parts.require("(links.valid_until IS NULL OR links.valid_until > ?)", .text(now))
+        var gone = parts
         parts.require(QueryParts.hasID("links.source_id"))
         parts.requireLive(now: now)
         parts.requireVisible(from: visibility)
         parts.require("links.target_id = ? AND memories.namespace = ?")
-        arguments = parts.arguments
-        statement = try database.statement(
+        let order = "ORDER BY links.created_at DESC, links.source_id DESC"
+        func newestLive(in table: String) throws(StoreError) -> Query {
+            let select = "SELECT memories.id, memories.row, links.created_at FROM \(table) links CROSS JOIN memories"
+            return (try database.statement("\(select) \(parts.whereClause) \(order) LIMIT 1"), parts.arguments)
+        }
+        live = try newestLive(in: "links")
+        guard database.has(.historyFixes) else { return }
+        liveBehindArchived = try newestLive(in: "archived_links")
+        gone.require("(memories.id IS NULL OR memories.expires_at <= ?)", .text(now))
+        gone.require("links.target_id = ? AND coalesce(memories.namespace, archive.namespace) = ?")
+        let sql = """
+            SELECT links.source_id, 0, links.created_at
+            FROM (SELECT * FROM links UNION ALL SELECT * FROM archived_links) links
+            LEFT JOIN memories ON \(QueryParts.hasID("links.source_id")) LEFT JOIN archive ON archive.id = links.source_id
+            \(gone.whereClause) \(order) LIMIT \(Self.lengthMax)
             """
-            SELECT memories.id, memories.row, links.created_at FROM links CROSS JOIN memories \(parts.whereClause)
-            ORDER BY links.created_at DESC, links.source_id DESC LIMIT 1
-            """)
+        absent = (try database.statement(sql), gone.arguments)
     }
 
     /// Returns the successors of a memory in order, ending with the current one. It is empty for a current memory.
@@ -60,13 +78,29 @@ struct SuccessorChains {
 
     private mutating func successor(of id: String, in namespace: String) throws(StoreError) -> Successor? {
         if let found = known[id] { return found }
-        defer { statement.reset() }
-        try statement.bind(arguments + [.text(id), .text(namespace)])
         var found: Successor?
-        if try statement.step() {
-            found = Successor(id: statement.text(0), row: statement.int64(1), linkedAt: statement.text(2))
+        var (targets, position) = ([id], 0)
+        while found == nil, position < targets.count {
+            let target = targets[position]
+            found = try sources(live, of: target, in: namespace).first
+            if found == nil, position > 0 { found = try sources(liveBehindArchived, of: target, in: namespace).first }
+            for source in found == nil ? try sources(absent, of: target, in: namespace) : [] {
+                if targets.count < Self.lengthMax, !targets.contains(source.id) { targets.append(source.id) }
+            }
+            position += 1
         }
         known.updateValue(found, forKey: id)
+        return found
+    }
+
+    private func sources(_ query: Query?, of id: String, in namespace: String) throws(StoreError) -> [Successor] {
+        guard let (statement, arguments) = query else { return [] }
+        defer { statement.reset() }
+        try statement.bind(arguments + [.text(id), .text(namespace)])
+        var found: [Successor] = []
+        while try statement.step() {
+            found.append(Successor(id: statement.text(0), row: statement.int64(1), linkedAt: statement.text(2)))
+        }
         return found
     }
 }

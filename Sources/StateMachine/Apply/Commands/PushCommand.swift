@@ -145,7 +145,7 @@ extension ApplyContext {
             // The peer restored the memory and then deleted it, so the archived copy must be removed here too.
             let memory = try archivedRow(id)?.memory
             try remove(.archive, key: [.text(id)])
-            try cleanUpAfterRemoval(of: id)
+            try cleanUpAfterRemoval(of: id, in: meta.has(.historyFixes) ? memory?.namespace : nil)
             try removeCopies(of: id, last: memory)
             try record(.purged, id: id, subject: memory)
             report.changed += 1
