@@ -37,7 +37,8 @@ struct ErasureTests {
         let repeated = await node.expect(200, erase, by: "root")
         #expect(repeated["erasure"] == started["erasure"] && repeated["complete"] == true)
         #expect(repeated["nodes"]?.arrayValue?.first?["set_aside"] == ["/data.damaged-1"])
-        expectSame(await node.expect(200, "GET /api/v2/erasures", by: "root")["erasures"], [repeated])
+        let listed = await node.expect(200, "GET /api/v2/erasures", by: "root")["erasures"]?.arrayValue
+        expectSame(listed?.map { $0.adding("derived", []).text }, [repeated.text])
     }
 
     @Test func `a doubtful request erases nothing`() async throws {

@@ -29,8 +29,10 @@ import Testing
             .replacing(/"version":\d+/, with: "")
     }
 
-    private func export(_ query: String = "", by agent: String = "root") async throws -> JSONValue {
-        let response = await node.call("GET export" + query, by: agent)
+    private func export(
+        _ query: String = "", by agent: String = "root", on other: KeyedNode? = nil
+    ) async throws -> JSONValue {
+        let response = await (other ?? node).call("GET export" + query, by: agent)
         final class Body: Sendable { let bytes = Mutex<[UInt8]>([]) }
         let body = Body()
         try await response.stream?(BodyWriter { piece in body.bytes.withLock { $0 += piece } })
@@ -59,6 +61,48 @@ import Testing
         }
         expectSame(await all(on: copy), await all())
         #expect(await write([append], on: copy).text.contains("00000000000000000002"))
+    }
+
+    @Test(arguments: ["newer", "replace", "skip"])
+    func `an import keeps the appends of both stores, and doubles none`(rule: String) async throws {
+        func appends(_ values: [Int]) -> [String] { values.map { "{'op':'append','space':['chat'],'value':\($0)}" } }
+        func chat(on store: KeyedNode) async -> [Substring] {
+            await store.call("POST /api/v2/read", "{'reads':[{'space':['chat']}]}", by: "root").text
+                .matches(of: /"value":(\d+)/).map(\.1)
+        }
+        await write(appends([1, 2, 3, 4]))
+        let other = try await KeyedNode.withRootKey()
+        other.clock.advance(seconds: 9)
+        await write(appends([11, 12]), on: other)
+        for _ in 0..<2 {
+            await other.expect(200, "POST import?on_conflict=\(rule)", try await export().text, by: "root")
+        }
+        await write(appends([13]), on: other)
+        expectSame(await chat(on: other), ["11", "1", "12", "2", "3", "4", "13"])
+        await node.expect(200, "POST import?on_conflict=\(rule)", try await export(on: other).text, by: "root")
+        expectSame(await chat(on: node), ["1", "11", "2", "12", "3", "4", "13"])
+    }
+
+    @Test func `an erasure counts its records, and names similar spaces if there are none`() async {
+        await write([put("'users/ann'", "a"), put("'users/ann'", "b"), put("'users','anna'", "a")])
+        let missed = await node.expect(202, "POST /api/v2/erase", "{'prefix':['users','ann'],'wait_ms':0}", by: "root")
+        expectSame(missed["records"], 0)
+        expectSame(missed["similar_spaces"], [["users/ann"]])
+        let hit = await node.expect(202, "POST /api/v2/erase", "{'space':['users/ann'],'wait_ms':0}", by: "root")
+        expectSame(hit["records"], 2)
+    }
+
+    @Test func `an erasure of labels leaves them in no change and no stored outcome`() async {
+        let (popping, pop) = (node.with("idempotency-key", "pop"), "{'op':'pop','space':['u','ann','inner']}")
+        await write([put("'u','ann'", "k"), put("'u','ann','inner'", "k"), put("'u','ann.b'", "k")])
+        await write([pop], on: popping)
+        await node.expect(400, "POST /api/v2/erase", "{'space':['u','ann'],'labels':true}", by: "root")
+        for labels in [false, true] {
+            await node.expect(
+                202, "POST /api/v2/erase", "{'prefix':['u','ann'],'labels':\(labels),'wait_ms':0}", by: "root")
+        }
+        let text = await node.call("GET /api/v2/audit", by: "root").text + write([pop], on: popping).text
+        expectSame(Set(text.matches(of: /ann[.b]*|inner/).map(\.0)), ["ann.b"])
     }
 
     @Test func `an export has the vectors, and an import compares them`() async throws {

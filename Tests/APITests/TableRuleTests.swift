@@ -43,7 +43,9 @@ import Testing
     @Test func `an erased text is in no column of any table`() async throws {
         let ids = try await fill()
         let vectorTables = Table.all.filter { $0.erase == .vectors }
-        expectSame(try markedTables(), Table.all.filter { $0.erase == .text }.map(\.name))
+        try await leaveSweepAndDeadLetter(of: ids[0])
+        // `MoveErasureTests` fills the other tables with positions, which only a fleet uses.
+        expectSame(try markedTables(), Table.all.filter { $0.erase == .text || $0.name == "record_sweeps" }.map(\.name))
         expectSame(try vectorTables.filter { try rows(of: $0, in: node.service).isEmpty }.map(\.name), [])
 
         for id in ids { await expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}") }
@@ -113,6 +115,19 @@ import Testing
         return [first, decomposed, archived, shared, request, try #require(entity["entity_id"]?.stringValue)]
     }
 
+    private func leaveSweepAndDeadLetter(of id: String) async throws {
+        let prefix = "\(Self.mark) "
+        let padding = String(repeating: "x", count: 60_000)
+        let puts = (0..<30).map { "{'op':'put','space':['notes'],'key':'\(prefix)\($0)\(padding)','value':1}," }
+        let deletion = "{'op':'delete_prefix','space':['notes'],'key_prefix':'\(prefix)'}"
+        await expect(200, "POST /api/v2/write", "{'steps':[\(puts.joined())\(deletion)]}")
+        let letter = DeadLetter(change: 1, kind: "stored", id: id, reason: "answered 400: bad tag \(Self.mark)")
+        let progress = RecordProgressCommand(
+            peers: [.init(address: "peer", deadLetters: [letter])], at: "2026-01-01T00:00:00+00:00")
+        let envelope = CommandEnvelope(timeNanoseconds: node.clock.nanoseconds, command: .recordProgress(progress))
+        _ = try await node.service.submit(envelope, timeoutMilliseconds: 1_000)
+    }
+
     @discardableResult
     private func expect(
         _ status: Int, _ line: String, _ json: String? = nil, at location: SourceLocation = #_sourceLocation
@@ -135,7 +150,8 @@ import Testing
     private func storeShared() async throws -> String {
         let id = try await store("shared")
         let row = """
-            {'id':'of-peer',\(fields("shared")),'tier':'mid','priority':5,'confidence':1,'source':'api',\
+            {'id':'of-peer',\(fields("shared").replacing("'content':'", with: "'content':'other ")),\
+            'tier':'mid','priority':5,'confidence':1,'source':'api',\
             'access_count':0,'created_at':\(KeyedNode.day),'updated_at':\(KeyedNode.day)}
             """
         await expect(200, "POST sync/push", "{'sender_agent_id':'peer','memories':[\(row)]}")

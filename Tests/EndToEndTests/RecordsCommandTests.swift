@@ -37,6 +37,15 @@ import Testing
         }
     }
 
+    @Test func `an erasure names the space that it missed, and can remove labels from the files`() async throws {
+        try await withRecords { fixture, at in
+            try await fixture.expect(0, "records erase a/b --subtree --yes \(at)", says: "0 live", #"'["a/b"]'"#)
+            try await fixture.expect(0, "records put threads/wombat k 1 \(at)")
+            try await fixture.expect(0, "records erase threads/wombat --subtree --labels --yes \(at)", says: "1 live")
+            #expect(try await fixture.files(containing: ["wombat"], in: "n1") == [])
+        }
+    }
+
     @Test func `a deleted record that is erased is in no file and no later backup`() async throws {
         try await withRecords { fixture, at in
             try await fixture.expect(0, #"records delete '["a/b"]' Quokka "# + at)

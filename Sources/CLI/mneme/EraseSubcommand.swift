@@ -156,8 +156,22 @@ struct ErasureArguments: ParsableArguments {
         for report in reports {
             let number = "\(report.number)" + (report.shard.map { " of shard \($0)" } ?? "")
             print("\(report.isComplete ? "erased" : "erasing"): \(report.id) (erasure \(number), \(report.at))")
+            showReach(of: report, besides: reports.map(\.id))
         }
         for newest in Self.newest(reports) { await showRemainder(of: newest, cluster, isStatus: isStatus) }
+    }
+
+    private func showReach(of report: ErasureReport, besides erased: [String]) {
+        if let count = report.document["records"]?.integerValue {
+            let note = count == 0 ? ": nothing matched, so only the traces of deleted ones are removed" : ""
+            print("  \(count) live record\(count == 1 ? "" : "s")\(note)")
+        }
+        for space in report.document["similar_spaces"]?.arrayValue ?? [] {
+            print("  not erased: the space '\(space.text)', which has a similar name")
+        }
+        for id in report.derived where !erased.contains(id) {
+            print("  not erased: \(id), which was derived from it and may contain its text or metadata")
+        }
     }
 
     private func showRemainder(of newest: ErasureReport, _ cluster: MemoryClient, isStatus: Bool) async {

@@ -139,6 +139,7 @@ struct RecordsCommand: ParsableCommand {
         @Argument(help: "The space.") var space: Space
         @Argument(help: "The key of one record. (default: all records of the space)") var key: String?
         @Flag(help: "Include the spaces below it.") var subtree = false
+        @Flag(help: "With --subtree, also erase the space's last label and those below it.") var labels = false
         @OptionGroup var erasure: ErasureArguments
 
         func run() async throws {
@@ -147,7 +148,8 @@ struct RecordsCommand: ParsableCommand {
             try erasure.confirm("Erase \(subject) in \(space.text)\(subtree ? " and below it" : "")?")
             let selection: JSONValue = [subtree ? "prefix" : "space": space.json]
             let erase = { (client: MemoryClient) in
-                try await client.eraseRecords(selection.adding("key", key.map(JSONValue.string)))
+                try await client.eraseRecords(
+                    selection.adding("key", key.map(JSONValue.string)).adding("labels", labels ? true : nil))
             }
             let prefix = space.labels.joined(separator: "/")
             let reports = subtree ? try await cluster.onEachShard(within: prefix, erase) : [try await erase(cluster)]

@@ -27,6 +27,9 @@ public struct ErasureReport: Hashable, Sendable {
     public var shard: String?
     /// The response as the server sent it.
     public var document: JSONValue
+
+    /// The ids of the memories that were made from the erased one and may contain its text, as `erase` reported them.
+    public var derived: [String] { document["derived"]?.arrayValue?.compactMap(\.stringValue) ?? [] }
 }
 
 extension MemoryClient {
@@ -55,7 +58,12 @@ extension MemoryClient {
 
     /// Returns the current progress of an erasure, also in a fleet.
     public func progress(of report: ErasureReport) async throws(ClientError) -> ErasureReport {
-        try await confined(to: report.shard).erasure(report.number)
+        var latest = try await confined(to: report.shard).erasure(report.number)
+        var document = latest.document.objectValue ?? JSONObject()
+        // Only the response that starts an erasure has these fields.
+        for key in ["derived", "records", "similar_spaces"] { document[key] = report.document[key] }
+        latest.document = .object(document)
+        return latest
     }
 
     /// Returns the current progress of an erasure in one cluster.

@@ -230,7 +230,8 @@ final class ApplyContext {
         if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.options != nil) {
             return earlier
         }
-        let namespace = fleet == nil ? nil : try namespaces(changedBy: envelope).first
+        var namespace = fleet == nil ? nil : try namespaces(changedBy: envelope).first
+        if case .eraseRecords(let erasure) = envelope.command, erasure.includesLabels { namespace = nil }
         let outcome = try outcome(of: envelope)
         let encoded = OutcomeCodec.encode(outcome)
         if outcome.isFinal, fleet == nil || !outcome.isAbsence {

@@ -16,7 +16,8 @@ extension ApplyContext {
         guard let before = try archivedRow(memory.id) else { return try insert(.archive, values) }
         let isSame =
             before.memory.title.hasSameBytes(as: memory.title) && before.memory.content.hasSameBytes(as: memory.content)
-        if meta.has(.changeStream), !isSame {
+        let isElsewhere = meta.has(.historyFixes) && !before.memory.namespace.hasSameBytes(as: memory.namespace)
+        if meta.has(.changeStream), !isSame || isElsewhere {
             var earlier = before.memory
             var copy = 0
             repeat {

@@ -28,7 +28,7 @@ extension ApplyContext {
         try record(
             kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory,
             dependents: dependents)
-        try removeCopies(of: memory.id, last: memory)
+        try removeCopies(of: memory.id, last: memory, isDeleted: isDeleted)
         try recordRemovalOfOtherIDs(kind, of: memory)
     }
 

@@ -230,7 +230,7 @@ extension ApplyContext {
             {
                 // Archive this text, because the client that removes the memory has never seen it.
                 let at = Timestamp.text(nanoseconds: entryTime)
-                try saveToArchive(claim, reason: "merged into a memory that was removed", at: at)
+                try saveToArchive(claim, reason: ArchiveInfo.removedHolderReason, at: at)
             }
             try dropClaim(of: id)
             if kind == .deleted || kind == .archived { try record(kind, id: id, detail: Change.otherID) }

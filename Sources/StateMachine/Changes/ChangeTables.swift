@@ -25,7 +25,7 @@ extension Table {
     /// Changes that a peer or a subscriber refused permanently. `again` marks those that are scheduled for a retry.
     static let deadLetters = Table(
         14, "parked", key: ["address", "change"], ["kind", "id", "reason", "at", "again"],
-        move: .carried(with: .subscription, by: "address", order: 3), export: .omitted, erase: .nothing)
+        move: .carried(with: .subscription, by: "address", order: 3), export: .omitted, erase: .text)
 
     /// One row: the `AgreedTime`.
     static let clock = Table(

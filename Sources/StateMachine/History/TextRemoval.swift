@@ -59,32 +59,73 @@ extension ApplyContext {
     }
 
     /// Removes the aliases of a memory that is neither live nor archived, and its text from approval requests.
-    /// - Parameter isErasing: undecided requests to store under one of the memory's titles are included, unless
-    ///   another memory has that title now. An undecided revert of the memory is always included.
-    func removeCopies(of id: String, last: Memory?, isErasing: Bool = false) throws(StoreError) {
-        guard meta.has(.history), try isGone(id) else { return }
+    /// - Parameters:
+    ///   - isDeleted: an archived row with this id is only an earlier text, as a late approval or an import leaves.
+    ///   - isErasing: undecided requests to store under one of the memory's titles are included, unless another memory
+    ///     has that title now. An undecided revert of the memory is always included.
+    func removeCopies(of id: String, last: Memory?, isDeleted: Bool = false, isErasing: Bool = false) throws(StoreError)
+    {
+        guard meta.has(.history), try isGone(id) || isDeleted && meta.has(.historyFixes) else { return }
         try removeAliases(of: id)
         guard try row("SELECT 1 FROM pending LIMIT 1", [], { _ in true }) != nil else { return }
         var numbers = try rows("SELECT number FROM pending WHERE memory_id = ?1", [.text(id)]) { $0.int64(0) }
         // A request to store names no id, so it is found by the titles that the memory has had.
         for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
+            var isShared = false
+            if meta.has(.historyFixes) {
+                guard isErasing || auth.namespaces?.contains(namespace) != false else { continue }
+                if let last, MessageRow.isInbox(namespace) || title.hasSuffix(" (\(id))") {
+                    numbers += try requests(creating: last, in: namespace, as: title, isErasing: isErasing)
+                    isShared = !title.hasSuffix(" (\(id))")
+                }
+            }
             let takesUndecided = try memory(equivalentTo: namespace, title) == nil && isErasing
             for spelling in ComposedText.variants(of: title) {
                 numbers += try rows(
                     """
                     SELECT number FROM pending WHERE namespace = ?1 AND title = ?2
-                    AND (?3 OR status <> 'pending' OR json_extract(payload, '$.id') = ?4)
-                    """, [.text(namespace), .text(spelling), .integer(takesUndecided ? 1 : 0), .text(id)]
+                    AND (NOT ?5 AND (?3 OR status <> 'pending') OR json_extract(payload, '$.id') = ?4)
+                    """,
+                    [
+                        .text(namespace), .text(spelling), .integer(takesUndecided ? 1 : 0), .text(id),
+                        .integer(isShared ? 1 : 0),
+                    ]
                 ) { $0.int64(0) }
             }
         }
         for number in Set(numbers).sorted() { try removeText(ofRequest: number) }
     }
 
+    /// Finds the requests for a memory that may share the requested title with others, as messages share a subject. Its
+    /// own title is then the beginning of that title, followed by its id.
+    private func requests(
+        creating memory: Memory, in namespace: String, as title: String, isErasing: Bool
+    ) throws(StoreError) -> [Int64] {
+        let suffix = " (\(memory.id))"
+        let isSuffixed = title.hasSuffix(suffix)
+        let start = String(decoding: title.utf8.dropLast(isSuffixed ? suffix.utf8.count : 0), as: UTF8.self)
+        return try rows(
+            """
+            SELECT number FROM pending WHERE namespace = ?1 AND title BETWEEN ?2 AND ?3 AND (
+                status = 'approved' AND decided_at = ?4
+                OR (?5 OR status <> 'pending') AND instr(command, CAST(?6 AS BLOB))
+                    AND json_extract(payload, '$.content') = ?6)
+            """,
+            [
+                .text(namespace), .text(start), .text(isSuffixed ? start + "\u{10FFFF}" : start),
+                .text(memory.createdAt), .integer(isErasing ? 1 : 0), .text(memory.content),
+            ]
+        ) { $0.int64(0) }
+    }
+
     /// Removes the text of the decided requests to store under the title that a rename or move gave up. Call this before
     /// the change loses its earlier memory, because nothing else connects those requests with the memory.
     func removeRequestTexts(precedingRename number: Int64) throws(StoreError) {
         guard let rename = try change(number), let before = rename.before else { return }
+        if meta.has(.historyFixes), before.title.hasSuffix(" (\(before.id))") {
+            let found = try requests(creating: before, in: before.namespace, as: before.title, isErasing: false)
+            for request in found.sorted() { try removeText(ofRequest: request) }
+        }
         for spelling in ComposedText.variants(of: before.title) {
             let requests = try rows(
                 """
@@ -111,24 +152,59 @@ extension ApplyContext {
 
     /// Removes an archived memory permanently, with its history. Call `removeText(fromOutcomesOf:)` afterwards.
     func purgeArchived(id: String) throws(StoreError) {
-        let memory = try archivedRow(id)?.memory
+        let archived = try archivedRow(id)
+        let memory = archived?.memory
         try remove(.archive, key: [.text(id)])
         try cleanUpAfterRemoval(of: id, in: memory?.namespace)
         if meta.has(.history), let memory {
             try removeCopies(of: id, last: memory)
-            let isLive = try self.memory(id: id) != nil
+            var isCopy = try self.memory(id: id) != nil
+            if meta.has(.historyFixes), !isCopy, archived?.reason != ArchiveInfo.consolidatedReason {
+                isCopy = try database.lastWrite(of: id)?.kind == .deleted
+            }
             // An import can reuse the id of a memory that was deleted outside the key's namespaces. That history stays.
             var start: Int64 = 0
             for number in try changeNumbers(of: id, where: "kind = \(ChangeKind.deleted.rawValue)") {
                 if let name = try change(number)?.namespace, auth.namespaces?.contains(name) == false { start = number }
             }
             for number in try changeNumbers(of: id) where number > start {
-                // The archive may hold an earlier text of a live memory, whose other versions must stay.
-                if isLive, try change(number)?.before?.content.hasSameBytes(as: memory.content) != true { continue }
-                try dropText(ofChange: number)
+                // The archive may hold an earlier text of a live or deleted memory, whose other versions must stay.
+                if isCopy, try change(number)?.before?.content.hasSameBytes(as: memory.content) != true { continue }
+                try dropOwnText(ofChange: number)
             }
         }
         try record(.purged, id: id, subject: memory)
+    }
+
+    /// Drops the texts of a change that are in the caller's namespaces. A move has its title in one namespace, and its
+    /// earlier memory in another.
+    private func dropOwnText(ofChange number: Int64) throws(StoreError) {
+        guard meta.has(.historyFixes), let own = auth.namespaces, let change = try change(number) else {
+            return try dropText(ofChange: number)
+        }
+        let ownsTitle = change.namespace.map { own.contains($0) } ?? true
+        if change.before.map({ own.contains($0.namespace) }) ?? ownsTitle {
+            try dropText(ofChange: number, keepsTitle: !ownsTitle)
+        } else if ownsTitle {
+            try update(Table.changes.view(key: ["number"], ["title"]), [.integer(number), .null])
+        }
+    }
+
+    /// Returns the ids under which peers have a memory, or under which its removal has archived their texts.
+    func mergedIDs(of id: String) throws(StoreError) -> [String] {
+        var ids = try otherIDs(of: id)
+        let last = try lastState(of: id)
+        for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
+            ids += try rows(
+                "SELECT id FROM archive WHERE namespace = ?1 AND title = ?2 AND archive_reason = ?3 ORDER BY id",
+                [.text(namespace), .text(title), .text(ArchiveInfo.removedHolderReason)]
+            ) { $0.text(0) }
+        }
+        var found: [String] = []
+        for other in ids where other != id && !found.contains(other) {
+            if try memory(id: other) == nil { found.append(other) }
+        }
+        return found
     }
 
     /// Removes a memory and every copy of its text, whether it is live, archived or deleted. The id of an approval
@@ -218,7 +294,7 @@ extension ApplyContext {
     }
 
     /// The id itself if it is archived, and the ids to which `saveToArchive` has moved its earlier texts.
-    private func archivedIDs(of id: String) throws(StoreError) -> [String] {
+    func archivedIDs(of id: String) throws(StoreError) -> [String] {
         let found = try rows(
             "SELECT id FROM archive WHERE id = ?1 OR (id > ?1 || '-' AND id < ?1 || '.') ORDER BY id DESC", [.text(id)]
         ) { $0.text(0) }

@@ -12,7 +12,7 @@ struct RecordWriter {
     /// The removal cost of one step of a collection or sweep, which is about 1 000 small records.
     static let stepCostMax = 4 << 20
     /// Appended keys have this many decimal digits, so that they sort as their numbers do.
-    private static let appendedDigits = 20
+    static let appendedDigits = 20
     /// A put of a key with a higher number does not advance the appends, which leaves them room below 2⁶³.
     private static let adoptedNumberMax: Int64 = 1_000_000_000_000_000_000
 
@@ -74,12 +74,16 @@ struct RecordWriter {
         totals.records += 1
         totals.bytes += Int64(record.contentBytes + (content.vectors?.byteCount ?? 0))
         // A list that was copied from another cluster must continue after its last key.
-        if key.utf8.count == Self.appendedDigits, let number = Int64(key), number <= Self.adoptedNumberMax {
-            totals.appended = max(totals.appended, number)
-        }
+        if let number = Self.appendedNumber(key) { totals.appended = max(totals.appended, number) }
         effects.append(.added(record, replacing: old?.isLive == true ? old?.record : nil))
         added[record.version] = record
         return record.version
+    }
+
+    /// Returns the number of a key that an append may have chosen.
+    static func appendedNumber(_ key: String) -> Int64? {
+        guard key.utf8.count == appendedDigits, let number = Int64(key), number <= adoptedNumberMax else { return nil }
+        return number
     }
 
     /// Returns a key that no record of the space has, and that is greater than all keys returned before.

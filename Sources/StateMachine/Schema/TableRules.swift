@@ -28,7 +28,8 @@ enum ErasureRule {
     case text
     /// Vectors, whose rows an erasure removes.
     case vectors
-    /// A title or key that marks the progress of a move or a large deletion, and is removed when that ends.
+    /// A title or key that marks the progress of a move or a large deletion. An erasure removes it, or, on a shard that
+    /// does not own the item, the scrub at the end of the move does.
     case position
     /// At most ids and namespaces, which may stay.
     case nothing

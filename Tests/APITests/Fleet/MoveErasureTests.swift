@@ -60,6 +60,23 @@ import Testing
         expectSame(try await pending(), nil)
     }
 
+    @Test func `an erasure on a target removes the names that its move has yet to clear`() async throws {
+        let id = try await node.store("secret")
+        let put = "{'steps':[{'op':'put','space':['org','eu','ann'],'key':'secret','value':1}]}"
+        try await node.expect(200, "POST /api/v2/write", put, [("Idempotency-Key", "put")])
+        var mover = TestMover(fleet)
+        try await mover.begin("org/eu", to: "s2")
+        try await mover.run(until: .active, on: "s2")
+        let staged = "SELECT id FROM staged_items WHERE 'secret' IN (id, position) OR namespace = 'org/eu/ann'"
+        #expect(try node.column(staged, on: "s2").count >= 3)
+        _ = try await erase(id, on: "s2")
+        let body = "{'prefix':['org','eu','ann'],'labels':true,'wait_ms':0}"
+        try await node.expect(202, "POST /api/v2/erase", body, [("Idempotency-Key", "erase")])
+        expectSame(try node.column(staged, on: "s2"), [])
+        expectSame(try node.column("SELECT key FROM sessions WHERE namespace = 'org/eu/ann'", on: "s2"), [])
+        expectSame(try await mover.finish().state, .done)
+    }
+
     @Test func `a purged memory is erased on its owner, and not where it was once deleted`() async throws {
         let id = try await node.store("secret")
         try await node.expect(200, "DELETE memories/\(id)")

@@ -11,10 +11,16 @@ extension StoreWorkload {
                 SetRecordPassagesCommand(
                     model: Self.model.tag,
                     items: (0..<20).map { _ in .init(version: recordVersion(), vectors: [floats()]) }))
-        case 3: .eraseRecords(EraseRecordsCommand(recordStep().access.selection))
+        case 3: .eraseRecords(recordErasure())
         case 4: .importRecords(ImportRecordsCommand(exportedRecords(), rule: random.pick(ConflictRule.allCases)))
         default: .writeRecords(WriteRecordsCommand((0...random.next(below: 4)).map { _ in recordStep() }))
         }
+    }
+
+    private mutating func recordErasure() -> EraseRecordsCommand {
+        var erasure = EraseRecordsCommand(recordStep().access.selection)
+        erasure.includesLabels = erasure.selection == RecordSelection(erasure.selection.space, isPrefix: true)
+        return erasure
     }
 
     private mutating func exportedRecords() -> [StoredRecord] {

@@ -17,6 +17,7 @@ enum ErasureRoutes {
             body: [
                 "space?": .texts, "prefix?": .texts.described("Instead of space: this space and all below it."),
                 "key?": .text.described("Only the records with this key."), "wait_ms?": Shapes.wait,
+                "labels?": .flag.described("Also erase the last label of prefix, and those below it."),
             ], responses: [200: Shapes.erasure, 202: Shapes.erasure]),
         Route(
             "GET", "/api/v2/erasures", .admin, list, id: "listErasures", tag: .lifecycle,
@@ -42,8 +43,12 @@ enum ErasureRoutes {
         }
         let fields = try RecordRoutes.fields(call)
         try fields.refuseNull("key")
-        try fields.allow(["space", "prefix", "key", "wait_ms"])
+        try fields.allow(["space", "prefix", "key", "labels", "wait_ms"])
         var selection = try fields.selection()
+        let labels = try fields.flag("labels") ?? false
+        if labels, try fields.text("key") != nil || !selection.isPrefix {
+            throw fields.failure("labels", "needs a prefix and no key, because other records would keep the labels")
+        }
         if let key = try fields.text("key") {
             guard key.utf8.count <= RecordLimits.nameBytesMax else {
                 throw fields.failure("key", "must have at most \(RecordLimits.nameBytesMax) bytes")
@@ -52,7 +57,7 @@ enum ErasureRoutes {
                 selection.space, isPrefix: selection.isPrefix, keyFrom: key, keyBefore: key + "\0")
         }
         let found = try await call.operations.erase(
-            selection, waitMilliseconds: wait(fields.count("wait_ms")), call.caller)
+            selection, includingLabels: labels, waitMilliseconds: wait(fields.count("wait_ms")), call.caller)
         return found.response(found.value.isComplete ? 200 : 202, document(found.value))
     }
 
@@ -94,6 +99,9 @@ enum ErasureRoutes {
             "waiting_for": .array(progress.waitingFor.map { .number($0) }), "nodes": .array(nodes),
         ]
         return document.adding("pending_shards", progress.pendingShard.map { .strings([$0]) })
+            .adding("derived", progress.derived.map { .strings($0) })
+            .adding("records", progress.records.map { .count($0.count) })
+            .adding("similar_spaces", progress.records.map { .array($0.similar.map { .strings($0.labels) }) })
     }
 }
 
@@ -110,6 +118,9 @@ private enum Shapes {
         "complete": .flag.described("Whether every current member has removed the text from its files."),
         "waiting_for": .list(.count), "nodes": .list(node),
         "pending_shards?": .texts.described("Other shards that still have to remove the copies of a move."),
+        "derived?": .texts.described("From eraseMemory: the memories made from it, which may contain its text."),
+        "records?": .count.described("From eraseRecords: the number of live records that were selected."),
+        "similar_spaces?": Shape.list(.texts).described("If that is 0, up to 10 other spaces with a similar name."),
     ]).named("Erasure")
 
     static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(

@@ -15,6 +15,10 @@ public struct ErasureProgress: Sendable {
     public var nodes: [Node]
     /// In a fleet, the other party of this shard's last move, while it has copies that may include the text.
     public var pendingShard: String?
+    /// From the call that erases a memory: the memories that were made from it, and may contain its text.
+    public var derived: [String]?
+    /// From the call that erases records: how many were live and, if none, the spaces with similar names.
+    public var records: (count: Int, similar: [RecordSpace])?
 
     /// The ids of the members that have not finished.
     public var waitingFor: [UInt64] { nodes.filter { $0.stage != .done }.map(\.id) }
@@ -43,12 +47,17 @@ extension MemoryOperations {
         }
         let command = EraseCommand(id: try await erasableID(id, caller))
         let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
-        return try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+        let found = try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+        var progress = found.value
+        progress.derived = try await read("derived", caller.detached) { reader throws(StoreError) in
+            try reader.derivedIDs(from: command.id)
+        }.value
+        return found.with(progress)
     }
 
     /// Erases the records that the selection has now or had earlier, in as many commands as that takes.
     public func erase(
-        _ selection: RecordSelection, waitMilliseconds: Int, _ caller: Caller
+        _ selection: RecordSelection, includingLabels: Bool, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         try caller.authorize(.admin)
         if selection.isPrefix {
@@ -58,12 +67,21 @@ extension MemoryOperations {
         }
         try await authorizeErasure(caller)
         try await requireLevel(FeatureLevel.records, for: "erasing records", caller)
+        if includingLabels { try await requireLevel(FeatureLevel.historyFixes, for: "erasing labels", caller) }
+        let now = try await synchronizedNow()
+        let matches = try await read("erasable records", caller) { reader throws(StoreError) in
+            try reader.matches(of: selection, at: now.nanoseconds)
+        }
         var (command, sender) = (EraseRecordsCommand(selection), caller)
+        command.includesLabels = includingLabels
         while true {
             let committed = try await submit(.eraseRecords(command), sender, needs: .admin, at: synchronizedNow())
             guard case .unfinished(_, let cursor) = committed.outcome else {
                 try requireUndivided([selection], caller)
-                return try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+                let found = try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+                var progress = found.value
+                progress.records = matches.value
+                return found.with(progress)
             }
             // A retry gets the cursor of the first step again, so it spares the records that were written since.
             command.cursor = cursor

@@ -30,18 +30,24 @@ public struct CollectRecordsCommand: CommandDefinition {
 }
 
 extension RecordWriter {
-    fileprivate mutating func continueSweep() throws(StoreError) {
-        let oldest = try context.row("SELECT * FROM record_sweeps ORDER BY number LIMIT 1", []) { row in
+    /// Does one step of the oldest sweep that meets an SQL condition.
+    /// - Returns: false if there is none.
+    @discardableResult
+    mutating func continueSweep(where condition: String = "1", _ values: [Value] = []) throws(StoreError) -> Bool {
+        let sql = "SELECT * FROM record_sweeps WHERE \(condition) ORDER BY number LIMIT 1"
+        let oldest = try context.row(sql, values) { row in
             let range = RecordRange(
                 lower: row.blob(2), upper: row.blob(3), keyFrom: row.blob(4), keyBefore: row.blob(5))
             return (number: row.int64(0), version: row.int64(1), range: range)
         }
-        guard var sweep = oldest else { return }
+        guard var sweep = oldest else { return false }
         guard let next = try removeAll(in: sweep.range, through: sweep.version, costMax: Self.stepCostMax) else {
-            return try context.remove(.recordSweeps, key: [.integer(sweep.number)])
+            try context.remove(.recordSweeps, key: [.integer(sweep.number)])
+            return true
         }
         sweep.range.lower = next.space.path
         try context.update(.recordSweeps, [.integer(sweep.number), .integer(sweep.version)] + sweep.range.values)
+        return true
     }
 
     fileprivate mutating func removeExpired() throws(StoreError) {

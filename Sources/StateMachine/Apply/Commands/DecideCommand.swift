@@ -161,7 +161,9 @@ extension ApplyContext {
         row.decidedBy = decider
         row.decidedAt = command.at
         // `row` was read before the deletion removed the memory's title from its requests.
-        if meta.has(.history), row.action == .delete, try !isArchived(memoryID) { row = try row.withoutText() }
+        if meta.has(.history), row.action == .delete, try !isArchived(memoryID) || meta.has(.historyFixes) {
+            row = try row.withoutText()
+        }
         try update(.pending, row.values)
         caller = command.caller
         try record(.decided, id: row.id, other: row.namespace, detail: row.status)

@@ -28,11 +28,46 @@ extension ApplyContext {
         let lastKind = try row("SELECT kind FROM changes WHERE id = ?1 ORDER BY number DESC LIMIT 1", [.text(id)]) {
             $0.int64(0)
         }
-        if let earlier, lastKind == Int64(ChangeKind.erased.rawValue), try memory(id: id) == nil, try !isArchived(id) {
+        if let earlier, lastKind == Int64(ChangeKind.erased.rawValue), try memory(id: id) == nil, try !isArchived(id),
+            try archivedIDs(of: id).isEmpty || !meta.has(.historyFixes)
+        {
             return .counted(earlier)
         }
+        let merged = meta.has(.historyFixes) ? try mergedIDs(of: id) : []
+        // `StoreReader.derivedIDs` finds these links in the change stream, which may no longer have their archiving.
+        for link in meta.has(.historyFixes) ? try links(of: id, in: .archivedLinks) : [] {
+            try recordCascade(.unlinked, id: link.key.sourceID, other: link.key.targetID, detail: link.key.relation)
+        }
         guard try eraseText(of: id) else { return earlier.map(Outcome.counted) ?? .notFound }
+        for other in merged { _ = try eraseText(of: other) }
+        if meta.has(.historyFixes) {
+            for erased in [id] + merged { try removeResponses(fromDeadLettersOf: erased) }
+            try removeArrivedKeys(where: "id = ?1", [.text(id)])
+        }
         return try addErasure(of: id)
+    }
+
+    /// Keeps only the status of a peer's rejection of a memory or an emptied request, since the body may quote it.
+    private func removeResponses(fromDeadLettersOf id: String) throws(StoreError) {
+        let shortened = try rows(
+            """
+            SELECT address, change, substr(reason, 1, instr(reason, ':') - 1) FROM parked WHERE reason GLOB ?2
+            AND (id = ?1 OR EXISTS (SELECT 1 FROM pending WHERE pending.id = parked.id AND instr(payload, ?3)))
+            ORDER BY 1, 2
+            """, [.text(id), .text(DeadLetter.rejectionPrefix + "*:*"), .text(PendingRow.removedText)]
+        ) { [$0.value(0), $0.value(1), $0.value(2)] }
+        for values in shortened { try update(Table.deadLetters.view(key: ["address", "change"], ["reason"]), values) }
+    }
+
+    /// Removes keys of `staged_items`, which contain titles and the names of records. The target of a move keeps them
+    /// for a while after it has begun to serve the items.
+    func removeArrivedKeys(where condition: String, _ values: [Value]) throws(StoreError) {
+        guard fleet?.move?.phase == .active else { return }
+        let columns = Table.stagedItems.key
+        let keys = try rows("SELECT \(columns) FROM staged_items WHERE \(condition) ORDER BY \(columns)", values) {
+            row throws(StoreError) in try ItemKey(row)
+        }
+        for key in keys { try remove(.stagedItems, key: key.values) }
     }
 
     /// Records that this entry erased something, which makes every node scrub its files.

@@ -13,15 +13,34 @@ public struct EraseRecordsCommand: CommandDefinition {
     public var selection: RecordSelection
     /// From the outcome of the previous step. Its `row` is the last version that existed at the first step.
     public var cursor: RemovalCursor?
+    /// Whether the last label of the selection, and those below it, are erased too. It needs a whole subtree.
+    public var includesLabels = false
     public init(_ selection: RecordSelection) { self.selection = selection }
+
+    var requiredLevel: UInt16 { includesLabels ? FeatureLevel.historyFixes : Self.featureLevel }
+
+    /// The space that replaces those whose labels are erased.
+    private var blankSpace: RecordSpace? {
+        includesLabels ? RecordSpace(selection.space.labels.dropLast() + [PendingRow.removedText]) : nil
+    }
+
+    /// All namespaces at or below the root sort before the root followed by "0". Any text sorts before a blob.
+    private var namespaceBounds: [Value] {
+        let root = selection.space.namespace
+        return [.text(root), root.isEmpty ? .blob([]) : .text(root + "0")]
+    }
 
     func write(to writer: inout ByteWriter) {
         selection.write(to: &writer)
-        writer.optional(cursor) { $1.write(to: &$0) }
+        writer.byte((cursor == nil ? 0 : 1) | (includesLabels ? 2 : 0))
+        cursor?.write(to: &writer)
     }
     init(from reader: inout ByteReader) throws(CodecError) {
         selection = try RecordSelection(from: &reader)
-        cursor = try reader.optional("cursor") { reader throws(CodecError) in try RemovalCursor(from: &reader) }
+        let flags = try reader.byte("flags")
+        guard flags < 4 else { throw reader.failure("flags: \(flags) is unknown") }
+        cursor = flags & 1 == 0 ? nil : try RemovalCursor(from: &reader)
+        includesLabels = flags & 2 != 0
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
@@ -30,30 +49,72 @@ public struct EraseRecordsCommand: CommandDefinition {
         var position = cursor ?? RemovalCursor(firstIndex: context.index)
         if cursor == nil { position.row = writer.lastVersion }
         let rest = try writer.removeAll(in: selection.range, through: position.row, costMax: RecordWriter.stepCostMax)
+        let isDone = rest == nil ? try finishSweeps(through: position.row, &writer) : false
         try writer.finish()
-        guard rest == nil else { return .unfinished(count: 0, position) }
+        guard isDone else { return .unfinished(count: 0, position) }
         try removeKeysFromChanges(through: position.row, in: context)
         try removePoppedRecords(through: position.row, in: context)
+        if context.meta.has(.historyFixes) {
+            try context.removeArrivedKeys(
+                where: "kind = ?1 AND position >= ?2 AND position < ?3 AND CAST(id AS BLOB) BETWEEN ?4 AND ?5",
+                [.integer(Int64(ItemKind.record.rawValue))] + selection.range.values)
+        }
+        if let blankSpace { try replaceNamespaces(by: blankSpace.namespace, through: position.row, in: context) }
         var erased = Change(number: 0, kind: .erased, id: Self.erasureID)
-        erased.place = Change.Place(namespace: selection.space.namespace)
+        erased.place = Change.Place(namespace: (blankSpace ?? selection.space).namespace)
         try context.append(erased)
         return try context.addErasure(of: Self.erasureID)
     }
 
-    /// The changes keep their space and version, by which a watcher can still tell which record is gone.
+    /// Continues the sweeps whose bounds may contain an erased name. One with bounds on keys may have passed the space.
+    /// - Returns: whether all have ended.
+    private func finishSweeps(through version: Int64, _ writer: inout RecordWriter) throws(StoreError) -> Bool {
+        guard writer.context.meta.has(.historyFixes) else { return true }
+        let condition = "version <= ?1 AND upper > ?2 AND (lower < ?3 OR key_from > x'' OR key_before <> x'FF')"
+        let values: [Value] = [.integer(version), .blob(selection.range.lower), .blob(selection.range.upper)]
+        while try writer.continueSweep(where: condition, values) {
+            if writer.removalCost >= RecordWriter.stepCostMax { return false }
+        }
+        return true
+    }
+
+    /// Replaces the namespaces that the erased labels form: in the changes of records and of their erasures, and in a
+    /// fleet beside stored outcomes, unless memories have that namespace too.
+    private func replaceNamespaces(
+        by blank: String, through version: Int64, in context: ApplyContext
+    ) throws(StoreError) {
+        let changes = """
+            (id = '\(Self.erasureID)' OR \(Change.isOfRecordSQL) AND CAST(detail AS INTEGER) <= ?3)
+            """
+        let outcomes = "?3 NOT NULL AND NOT EXISTS (SELECT 1 FROM memories WHERE memories.namespace = t.namespace)"
+        for (table, condition) in [(Table.changes, changes), (.sessions, outcomes)] {
+            let numbers = try context.rows(
+                """
+                SELECT number FROM \(table.name) t WHERE namespace >= ?1 AND namespace < ?2
+                AND (?1 IN (namespace, '') OR namespace >= ?1 || '/') AND \(condition) ORDER BY 1
+                """, namespaceBounds + [.integer(version)]
+            ) { $0.value(0) }
+            let namespaces = table.view(key: ["number"], ["namespace"])
+            for number in numbers { try context.update(namespaces, [number, .text(blank)]) }
+        }
+        context.namespaceUsage = [:]
+        try context.removeArrivedKeys(
+            where: "kind = \(ItemKind.outcome.rawValue) AND namespace >= ?1 AND namespace < ?2", namespaceBounds)
+    }
+
+    /// The changes keep their version and normally their space, by which a watcher can still tell which record is gone.
     private func removeKeysFromChanges(through version: Int64, in context: ApplyContext) throws(StoreError) {
-        let (range, root) = (selection.range, selection.space.namespace)
-        // All namespaces at or below the root sort before the root followed by "0". Any text sorts before a blob.
-        let bounds: [Value] = [.text(root), root.isEmpty ? .blob([]) : .text(root + "0")]
+        let (range, blank) = (selection.range, blankSpace)
         let numbers = try context.rows(
             "SELECT number FROM changes WHERE namespace >= ?1 AND namespace < ?2 AND \(Change.isOfRecordSQL) ORDER BY 1",
-            bounds
+            namespaceBounds
         ) { $0.int64(0) }
         for number in numbers {
-            guard let record = try context.change(number)?.record, let key = record.key, record.version <= version,
-                range.contains(record.space, key)
+            guard let record = try context.change(number)?.record, record.key != nil || includesLabels,
+                record.version <= version, range.contains(record.space, record.key ?? "")
             else { continue }
-            try context.update(.changeSubjects, [.integer(number), .text(Change.name(record.space, key: nil))])
+            try context.update(
+                .changeSubjects, [.integer(number), .text(Change.name(blank ?? record.space, key: nil))])
         }
     }
 
@@ -69,7 +130,8 @@ public struct EraseRecordsCommand: CommandDefinition {
                 }
                 return .popped(
                     StoredRecord(
-                        old.space, PendingRow.removedText, removed, version: old.version, at: old.updatedNanoseconds))
+                        blankSpace ?? old.space, PendingRow.removedText, removed, version: old.version,
+                        at: old.updatedNanoseconds))
             }
             return blanked == results ? nil : .recordsWritten(blanked)
         }

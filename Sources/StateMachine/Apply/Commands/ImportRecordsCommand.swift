@@ -35,20 +35,35 @@ public struct ImportRecordsCommand: CommandDefinition {
         var refusal: Outcome?
         if hasVectors { try context.database.statement("SAVEPOINT records").run() }
         for (position, record) in records.enumerated() {
-            let row = try writer.row(record.space, record.key)
+            let key = try key(for: record, writer)
+            let row = try writer.row(record.space, key)
             let count = try count(for: record, over: row.flatMap { $0.isLive ? $0.record : nil }, writer)
             report[keyPath: count] += 1
             guard count == \.created || count == \.replaced else { continue }
             refusal = try context.dimensionRefusal(
                 of: record.content, in: record.space, over: row?.record, position: position)
             guard refusal == nil else { break }
-            _ = try writer.put(record.space, record.key, record.content, over: row, withTimesOf: record)
+            _ = try writer.put(record.space, key, record.content, over: row, withTimesOf: record)
         }
         if refusal != nil { try context.database.statement("ROLLBACK TO records").run() }
         if hasVectors { try context.database.statement("RELEASE records").run() }
         if let refusal { return refusal }
         try writer.finish()
         return .merged(report)
+    }
+
+    /// Every store numbers its appends from 1, so an appended record is identified by its key and its creation time.
+    /// If another record has the key, that time is added to it. The result sorts before the next number, and is the
+    /// same in every import.
+    private func key(for record: StoredRecord, _ writer: RecordWriter) throws(StoreError) -> String {
+        let number = String(record.key.prefix(RecordWriter.appendedDigits))
+        let extended = "\(number)-\(record.createdNanoseconds)"
+        guard writer.context.meta.has(.historyFixes), RecordWriter.appendedNumber(number) != nil,
+            record.key == number || record.key == extended
+        else { return record.key }
+        if try writer.row(record.space, extended)?.isLive == true { return extended }
+        guard let holder = try writer.row(record.space, number), holder.isLive else { return record.key }
+        return holder.record.createdNanoseconds == record.createdNanoseconds ? number : extended
     }
 
     /// Decides what becomes of a record, as the counter of the report that it belongs to.

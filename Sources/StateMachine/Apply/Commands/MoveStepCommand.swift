@@ -175,6 +175,7 @@ extension ApplyContext {
         if var part = try database.movePart(), !part.isFinished {
             if part.isUndecided { part.abort(because: ["shard '\(fleet.shardName)' was restored from a backup"]) }
             part.isFinished = true
+            if meta.has(.historyFixes) { part.removedThrough = nil }
             return try save(part)
         }
         let staged = try firstStagedKeys()

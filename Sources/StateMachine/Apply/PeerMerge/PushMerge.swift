@@ -9,6 +9,8 @@ struct ArchiveInfo {
     static let consolidatedReason = "consolidated"
     /// The archive reason of a memory whose title a peer deleted or archived under another id.
     static let mergedReason = "sync_merged"
+    /// The archive reason of a peer's text that differed from the removed memory into which it was merged.
+    static let removedHolderReason = "merged into a memory that was removed"
 
     /// A peer's row must be newer than this to bring the memory back.
     var time: String

@@ -5,7 +5,7 @@ import { button, dialog, formDialog, h, problem, repeat, update } from './dom.js
 
 /**
  * @typedef {{id: number, detail: string, set_aside: string[]}} NodeProgress
- * @typedef {{erasure: number, complete: boolean, nodes: NodeProgress[]}} Erasure
+ * @typedef {{erasure: number, complete: boolean, nodes: NodeProgress[], derived?: string[]}} Erasure
  */
 
 const pollMilliseconds = 1000;
@@ -27,7 +27,9 @@ const status = ({ complete, nodes }) => [
 function showProgress(erasure, shard, onclose) {
   const state = h('div.stack', { role: 'status' }, status(erasure));
   const actions = h('div.actions', {}, button('Close', () => element.close()));
-  const element = dialog(`Erasure ${erasure.erasure}`, [state, actions]);
+  const derived = (erasure.derived || []).map((id) => h('p.notice.warn', {}, h('code', {}, id),
+    ' was derived from this memory and may contain its text. It was not erased.'));
+  const element = dialog(`Erasure ${erasure.erasure}`, [state, ...derived, actions]);
   const polling = new AbortController();
   element.addEventListener('close', () => polling.abort());
   element.addEventListener('close', onclose);

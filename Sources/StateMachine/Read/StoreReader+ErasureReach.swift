@@ -1,0 +1,76 @@
+import JSON
+
+/// What an erasure leaves, although its caller may have meant it too.
+extension StoreReader {
+    private static let similarSpacesMax = 10
+
+    /// Returns the corrections, promoted copies and summaries that were made from a memory, directly or through others,
+    /// and that still have a text which this reader may see. The memory itself may be erased already.
+    public func derivedIDs(from id: String) throws(StoreError) -> [String] {
+        var children = try derivations()
+        var (waiting, seen) = ([id], Set([id]))
+        while let parent = waiting.popLast() {
+            var found = children.removeValue(forKey: parent) ?? []
+            // An earlier text is archived under the id with a suffix, and may have been restored under it.
+            if parent.utf8.count == 36 { found += try knownIDs(withPrefix: parent + "-") }
+            waiting += found.filter { seen.insert($0).inserted }
+        }
+        var kept: [String] = []
+        for other in seen.sorted() where other != id {
+            let sql = "SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1"
+            let isArchived = try database.row(sql, [.text(other)]) { canSee(ArchivedMemory($0).memory) } ?? false
+            if try history(of: other, before: nil, limit: 1) != nil || isArchived { kept.append(other) }
+        }
+        return kept
+    }
+
+    /// Maps each id to those derived from it. A summary names its sources only in its metadata, so this scans the tables.
+    private func derivations() throws(StoreError) -> [String: [String]] {
+        var children: [String: [String]] = [:]
+        func add(_ id: String, metadata: String) {
+            let sources = MetadataFields.object(metadata)?["derived_from"]?.arrayValue ?? []
+            for source in sources.compactMap(\.stringValue) { children[source, default: []].append(id) }
+        }
+        let relations = "('\(SuccessorChains.relation)', 'derived_from')"
+        _ = try database.rows(
+            """
+            SELECT source_id, target_id FROM links WHERE relation IN \(relations)
+            UNION ALL SELECT source_id, target_id FROM archived_links WHERE relation IN \(relations)
+            UNION ALL SELECT id, other FROM changes WHERE kind = \(ChangeKind.unlinked.rawValue) AND detail IN \(relations)
+            """, []
+        ) { children[$0.text(1), default: []].append($0.text(0)) }
+        for table in ["memories", "archive"] {
+            _ = try database.rows("SELECT id, metadata FROM \(table) WHERE instr(metadata, 'derived_from')", []) {
+                add($0.text(0), metadata: $0.text(1))
+            }
+        }
+        _ = try database.rows(
+            "SELECT \(database.changeColumns) FROM changes WHERE instr(before, CAST('derived_from' AS BLOB))", []
+        ) { row throws(StoreError) in
+            if let before = try Change(row).before { add(before.id, metadata: before.metadata) }
+        }
+        return children
+    }
+
+    /// Counts the live records of a selection.
+    /// - Returns: with a count of 0, also some spaces outside the selection that lie below it, or that would but for
+    ///   ASCII case and slashes within labels.
+    public func matches(
+        of selection: RecordSelection, at now: Int64
+    ) throws(StoreError) -> (count: Int, similar: [RecordSpace]) {
+        func folded(_ path: [UInt8]) -> [UInt8] { path.map { $0 == UInt8(ascii: "/") ? 0 : ASCIIFold.lowercased($0) } }
+        let (range, wanted) = (selection.range, folded(selection.space.path))
+        let count = try database.countRecords(in: range, at: now).live
+        guard count == 0 else { return (count, []) }
+        var similar: [RecordSpace] = []
+        try database.scan(
+            "SELECT path FROM record_spaces WHERE NOT (path >= ?1 AND path < ?2) ORDER BY path",
+            [.blob(range.lower), .blob(range.upper)]
+        ) { row in
+            let space = RecordSpace(path: row.blob(0))
+            if folded(space.path).starts(with: wanted), canRead(space.namespace) { similar.append(space) }
+            return similar.count < Self.similarSpacesMax
+        }
+        return (0, similar)
+    }
+}
