@@ -7,7 +7,7 @@ import Testing
 
 /// Undo and revert give back the earlier state, and a plan says what its execution does.
 @Suite struct UndoTests {
-    private let node: KeyedNode
+    private var node: KeyedNode
 
     init() async throws {
         node = try await KeyedNode.withTeams()
@@ -89,14 +89,26 @@ import Testing
         expectSame(await state(), before)
     }
 
-    @Test(arguments: [[2], [1], [0, 1, 2], [2, 1, 0], [1, 2], [1, 0]], [false, true])
+    @Test(arguments: [[4], [1], [1, 2, 3], [3, 2, 1], [2, 1, 3], [2, 3, 4, 1, 0]], [false, true])
     func `an undo gives back the links of a chain of corrections`(removed: [Int], archives: Bool) async {
         var ids = [await store("port")]
-        for text in ["2222", "49222"] { ids.append(await correct(ids[ids.count - 1], text)) }
+        for text in ["23", "24", "2222", "49222"] { ids.append(await correct(ids[ids.count - 1], text)) }
         let before = await state()
         node.clock.advance(seconds: 5)
         for position in removed { await remove(ids[position], archives: archives) }
         await undo()
+        expectSame(await state(), before)
+    }
+
+    @Test mutating func `a memory that was deleted before the upgrade comes back with its links`() async throws {
+        node = try await KeyedNode.withTeams(featureLevel: FeatureLevel.fleet)
+        await node.grant("rita", "write:red/**")
+        let old = await store("port")
+        let correction = await correct(old, "49222")
+        let before = await state()
+        for id in [correction, old] { await remove(id) }
+        try node.service.raise(to: FeatureLevel.max)
+        for id in [correction, old] { await revertToFirst(200, id) }
         expectSame(await state(), before)
     }
 

@@ -24,25 +24,44 @@ extension ApplyContext {
 
     /// Removes the bypasses that a new link makes redundant, as when a deleted memory comes back.
     func removeBypassLinks(replacedBy key: LinkKey) throws(StoreError) {
-        guard meta.has(.historyFixes), key.relation == SuccessorChains.relation else { return }
-        let redundant = try rows(
-            """
-            SELECT b.source_id, b.target_id FROM links l CROSS JOIN links b
-            WHERE l.source_id = ?2 AND l.relation = ?3 AND l.valid_until IS NULL
-            AND (b.source_id, b.target_id, b.relation, b.observed_by) = (?1, l.target_id, ?3, ?4)
-            UNION SELECT b.source_id, b.target_id FROM links l CROSS JOIN links b
-            WHERE l.target_id = ?1 AND l.relation = ?3 AND l.valid_until IS NULL
-            AND (b.source_id, b.target_id, b.relation, b.observed_by) = (l.source_id, ?2, ?3, ?4) ORDER BY 1, 2
-            """, key.values + [.text(Self.bypassMark)]
-        ) { LinkKey(sourceID: $0.text(0), targetID: $0.text(1), relation: key.relation) }
-        for bypass in redundant {
-            // A chain through another namespace does not count, so it replaces nothing.
-            let ids = [key.sourceID, key.targetID, bypass.sourceID, bypass.targetID]
-            guard try Set(ids.map(currentNamespace)).count == 1 else { continue }
-            try remove(.links, key: bypass.values)
-            try removeHistory(bypass.values)
-            try recordCascade(.unlinked, id: bypass.sourceID, other: bypass.targetID, detail: bypass.relation)
+        guard meta.has(.historyFixes), key.relation == SuccessorChains.relation,
+            let namespace = try currentNamespace(of: key.sourceID)
+        else { return }
+        for source in try successors(of: key.sourceID, in: namespace, without: nil) {
+            let bypasses = try rows(
+                """
+                SELECT target_id FROM (SELECT * FROM links UNION ALL SELECT * FROM archived_links)
+                WHERE source_id = ?1 AND relation = ?2 AND observed_by = ?3 ORDER BY 1
+                """, [.text(source), .text(key.relation), .text(Self.bypassMark)]
+            ) { LinkKey(sourceID: source, targetID: $0.text(0), relation: key.relation) }
+            for bypass in bypasses {
+                guard try successors(of: bypass.targetID, in: namespace, without: bypass).contains(source) else {
+                    continue
+                }
+                try removeIfPresent(.archivedLinks, key: bypass.values)
+                try removeHistory(bypass.values)
+                guard try has(.links, key: bypass.values) else { continue }
+                try remove(.links, key: bypass.values)
+                try recordCascade(.unlinked, id: source, other: bypass.targetID, detail: bypass.relation)
+            }
         }
+    }
+
+    /// Returns a memory and a bounded number of its direct and indirect successors.
+    private func successors(
+        of id: String, in namespace: String, without skipped: LinkKey?
+    ) throws(StoreError) -> [String] {
+        var (ids, position) = ([id], 0)
+        while position < ids.count {
+            for link in try corrections(where: "target_id", is: ids[position], in: namespace) where link.key != skipped
+            {
+                if ids.count < SuccessorChains.lengthMax, !ids.contains(link.key.sourceID) {
+                    ids.append(link.key.sourceID)
+                }
+            }
+            position += 1
+        }
+        return ids
     }
 
     /// Returns a memory's open `supersedes` links within a namespace: the live ones first, and then the newest.

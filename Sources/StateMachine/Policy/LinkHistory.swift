@@ -61,6 +61,8 @@ extension ApplyContext {
         for link in try links(of: id, in: .archivedLinks) {
             let key = link.key
             guard try memory(id: key.sourceID) != nil, try memory(id: key.targetID) != nil else { continue }
+            // Restoring an earlier link may have removed this one as a redundant bypass.
+            guard try has(.archivedLinks, key: key.values) else { continue }
             try remove(.archivedLinks, key: key.values)
             if try linkIfAbsent(link, at: at), link.validUntil != nil {
                 try record(.invalidated, id: key.sourceID, other: key.targetID, detail: key.relation)

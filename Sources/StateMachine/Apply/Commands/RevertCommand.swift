@@ -109,8 +109,7 @@ extension ApplyContext {
     /// their deletion.
     func isInArchive(_ state: Memory) throws(StoreError) -> Bool {
         if try database.archivedVersion(of: state.id)?.version == state.version { return true }
-        guard let archived = try archivedRow(state.id) else { return false }
-        return archived.reason == ArchiveInfo.consolidatedReason && archived.memory.updatedAt == state.updatedAt
+        return try isConsolidated(state)
     }
 
     /// Returns the update that restores `old`. Below feature level 13 it neither lowers the tier nor shortens the TTL.
