@@ -56,6 +56,16 @@ struct MCPInstallTests {
         #expect(try edited(.codex, tables, nil) == "# next\n[other]\n")
     }
 
+    @Test(arguments: [
+        #"mcp_servers."mneme.work""#, "mcp_servers.'mneme.env'", #"mcp_servers."mneme#2""#, "mcp_servers.'mneme=2'",
+        #"mcp_servers."mne me""#, #"mcp_servers."'mneme'""#, #""mcp_servers.mneme""#, "mcp_servers.'[mneme]'", "''",
+    ])
+    func `a table with a similar quoted name is left alone`(name: String) throws {
+        let other = "[\(name)]\ncommand = 'other'\n"
+        #expect(try edited(.codex, other, entry).hasPrefix(other))
+        #expect(try edited(.codex, "[ mcp_servers . 'mneme' ]\na = 1\n" + other, nil) == other)
+    }
+
     @Test func `a file that cannot be parsed is rejected with the line number`() {
         let files: [(AgentClient, String)] = [
             (.cursor, "{\n\"a\" 1}"), (.codex, "\na = \"b\n"), (.codex, "[mcp_servers]\nmneme = {}"),

@@ -147,10 +147,26 @@ struct TOMLConfigEditor {
         return lines + merged([], existing.tables)
     }
 
-    /// Returns the key or table name of a statement, or an empty string for a comment.
+    /// Returns the key or table name of a statement, or an empty string for a comment. A part keeps its quotes only if
+    /// it needs them, so `"mneme"` is `mneme`, but `"mneme.work"` is not `mneme.work`.
     private static func name(in statement: ArraySlice<UInt8>) -> String {
-        let head = statement.prefix { !"=#".utf8.contains($0) }
-        return String(decoding: head.filter { !" \t\r\n\"'[]".utf8.contains($0) }, as: UTF8.self)
+        var (name, rest) = ([UInt8](), statement)
+        while let byte = rest.popFirst(), !"=#".utf8.contains(byte) {
+            if "\"'".utf8.contains(byte) {
+                var part = [UInt8]()
+                while let inner = rest.popFirst(), inner != byte {
+                    part.append(inner)
+                    if inner == UInt8(ascii: "\\"), byte == UInt8(ascii: "\""), let escaped = rest.popFirst() {
+                        part.append(escaped)
+                    }
+                }
+                let isBare = String(decoding: part, as: UTF8.self).wholeMatch(of: /[A-Za-z0-9_-]+/) != nil
+                name += isBare ? part : [byte] + part + [byte]
+            } else if !" \t\r\n[]".utf8.contains(byte) {
+                name.append(byte)
+            }
+        }
+        return String(decoding: name, as: UTF8.self)
     }
 
     /// Returns the offset after the first line ending that is outside any string, array or inline table.
