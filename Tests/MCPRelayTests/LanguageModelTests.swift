@@ -23,7 +23,9 @@ struct LanguageModelTests {
 
     /// Asks `count` questions of a server that gives the responses in order, and then repeats the last.
     /// - Returns: each answer or error, and the requests.
-    private func ask(_ responses: [APIResponse], count: Int = 1) async throws -> (answers: [String], [APIRequest]) {
+    private func ask(
+        _ responses: [APIResponse], count: Int = 1, about text: String = "text", isOllama: Bool = false
+    ) async throws -> (answers: [String], [APIRequest]) {
         final class Log: Sendable { let requests = Mutex<[APIRequest]>([]) }
         let log = Log()
         var answers: [String] = []
@@ -34,12 +36,13 @@ struct LanguageModelTests {
             }
         } _: { port, _ in
             let environment = [
-                "MNEME_LLM_URL": "http://127.0.0.1:\(port)/v1", "MNEME_LLM_MODEL": "small", "MNEME_LLM_KEY": Self.key,
+                isOllama ? "MNEME_OLLAMA_URL" : "MNEME_LLM_URL": "http://127.0.0.1:\(port)\(isOllama ? "" : "/v1")",
+                "MNEME_LLM_MODEL": "small", "MNEME_LLM_KEY": Self.key,
             ]
             let model = try #require(
                 LegacySettings(environment, isCalledByLegacyName: false).languageModel(for: .smart))
             for _ in 0..<count {
-                do { answers.append(try await model.complete("Task", about: "text", purpose: "asking")) } catch {
+                do { answers.append(try await model.complete("Task", about: text, purpose: "asking")) } catch {
                     answers.append("failed: \(error)")
                 }
             }
@@ -78,6 +81,39 @@ struct LanguageModelTests {
             let (answers, requests) = try await ask([response])
             #expect(answers[0].hasPrefix("failed") && answers[0].contains(message) && !answers[0].contains(Self.key))
             #expect(requests.count == attempts, "\(message)")
+        }
+    }
+
+    @Test func `only an answer with a normal end is accepted`() async throws {
+        for reason in ["stop", "STOP", "eos", "end_turn", ""] {
+            #expect(try await ask([Self.choice("'One.'", reason)]).answers == ["One."])
+        }
+        let reasons = [
+            "content_filter: PROHIBITED_CONTENT", "insufficient_system_resource", "tool_calls", "MAX_TOKENS",
+        ]
+        let bodies = [
+            "{'system_fingerprint':'fp_ollama','choices':[{'finish_reason':null,'message':{'content':'On'}}]}",
+            "{'choices':[{'error':{'code':502},'message':{'content':'On'}}]}",
+        ]
+        for response in reasons.map({ Self.choice("'On'", $0) }) + bodies.map({ Self.response(200, $0) }) {
+            #expect(try await ask([response]).answers[0].hasPrefix("failed"))
+        }
+    }
+
+    @Test(arguments: [true, false]) func `an answer of Ollama must be done`(isDone: Bool) async throws {
+        let response = Self.response(200, "{'done':\(isDone),'message':{'content':'One.'}}")
+        #expect(try await ask([response], isOllama: true).answers[0].contains(isDone ? "One." : "not done"))
+    }
+
+    @Test func `an answer to a prompt that the server cut is an error`() async throws {
+        let cases = [
+            ("boiler ", 2_050, true), ("boiler ", 4_096, true), ("锅炉坏了", 3_000, true), ("boiler ", 4_020, false),
+            ("boiler ", 0, false), ("--------", 500, false),
+        ]
+        for (word, tokens, isCut) in cases {
+            let body = "{'usage':{'prompt_tokens':\(tokens)},'choices':[{'message':{'content':'One.'}}]}"
+            let (answers, _) = try await ask([Self.response(200, body)], about: String(repeating: word, count: 4_000))
+            #expect(answers[0].contains(isCut ? "cut the text" : "One."), "\(word) \(tokens)")
         }
     }
 }

@@ -15,6 +15,8 @@ public final class LanguageModel: Sendable {
 
     private static let timeoutSecondsDefault = 30.0
     private static let attemptsMax = 4
+    /// What servers call the end of a whole answer. Some give no reason.
+    private static let normalEnds: Set = ["", "stop", "eos", "eos_token", "end_turn", "stop_sequence", "complete"]
 
     let name: String
     private let server: Server
@@ -51,18 +53,30 @@ public final class LanguageModel: Sendable {
                 throw CallFailure(
                     "\(purpose): Ollama at \(url) must be running and have the model (ollama pull \(name)): \(error)")
             }
+            guard reply["done"] != false else { throw Self.aborted("not done") }
+            try Self.requireWhole(task + " " + text, readTokens: reply["prompt_eval_count"]?.integerValue ?? 0)
             return try Self.answer(in: reply, endedBy: "done_reason", to: text, limit: "OLLAMA_CONTEXT_LENGTH")
         case .openAI(let url):
+            let reply: JSONValue
             let choice: JSONValue
             do {
                 let (api, key) = try (ModelAPIURL(url), ModelAPIKey(variable: "MNEME_LLM_KEY", in: environment))
                 let request = api.request("chat/completions", key: key, body: body.encoded())
-                choice = try await send(request, to: api.endpoint, key: key)["choices"]?.arrayValue?.first ?? .null
+                reply = try await send(request, to: api.endpoint, key: key)
+                choice = reply["choices"]?.arrayValue?.first ?? .null
                 guard choice["message"] != nil else { throw CallFailure("the response is not a chat completion") }
             } catch {
                 throw CallFailure(
                     "\(purpose): check MNEME_LLM_URL, MNEME_LLM_MODEL (\(name)) and MNEME_LLM_KEY: \(error)")
             }
+            // Ollama gives a reason for every answer that is done.
+            if reply["system_fingerprint"] == "fp_ollama", choice["finish_reason"]?.stringValue == nil {
+                throw Self.aborted("not done")
+            }
+            let read = reply["usage"]?["prompt_tokens"]?.integerValue ?? 0
+            let cached = reply["usage"]?["prompt_tokens_details"]?["cached_tokens"]?.integerValue ?? 0
+            // A server that leaves cached tokens out of the count does not tell how much the model read.
+            if cached <= read { try Self.requireWhole(task + " " + text, readTokens: read) }
             return try Self.answer(
                 in: choice, endedBy: "finish_reason", to: text, limit: "the server's limit on tokens")
         }
@@ -74,18 +88,42 @@ public final class LanguageModel: Sendable {
     private static func answer(
         in reply: JSONValue, endedBy field: String, to question: String, limit: String
     ) throws(CallFailure) -> String {
-        let (reason, content) = (reply[field]?.stringValue ?? "", reply["message"]?["content"])
-        if ["content_filter", "error", "abort"].contains(reason)
-            || reply["message"]?["refusal"]?.stringValue?.isEmpty == false
-        {
-            throw CallFailure("the model or its server declined or aborted the answer; retry, or use another model")
-        }
+        let (end, content) = (reply[field] ?? .null, reply["message"]?["content"])
+        let reason = (end.isNull ? "" : end.stringValue ?? end.text).lowercased()
+        let isTooLong = reason.hasSuffix("length") || reason == "max_tokens"
+        guard normalEnds.contains(reason) || isTooLong else { throw aborted(reason) }
+        guard reply["error"]?.isNull != false else { throw aborted("error") }
+        guard reply["message"]?["refusal"]?.stringValue?.isEmpty != false else { throw aborted("refusal") }
         let parts = content?.arrayValue?.filter { $0["type"] == "text" }.compactMap { $0["text"]?.stringValue }
         let answer = ModelReply.withoutReasoning(content?.stringValue ?? parts?.joined() ?? "", to: question)
-        guard !reason.hasSuffix("length"), !answer.isEmpty else {
+        guard !isTooLong, !answer.isEmpty else {
             throw CallFailure("the model's response is incomplete; give it less text, or raise \(limit)")
         }
         return answer
+    }
+
+    private static func aborted(_ reason: String) -> CallFailure {
+        CallFailure(
+            "the model or its server declined or aborted the answer (\(reason.prefix(60))); retry, or use another model"
+        )
+    }
+
+    /// Refuses an answer to a part of the prompt. Some servers cut a prompt to the context window and report a normal
+    /// end, so the only signs are a count of tokens that is too low for the text, or that just fills a usual window.
+    /// - Parameter readTokens: The server's count, or 0 if it gives none.
+    private static func requireWhole(_ prompt: String, readTokens: Int) throws(CallFailure) {
+        // A token holds at most about one word, eight letters, or three characters of Chinese, Japanese or Korean.
+        let tokensMin = prompt.unicodeScalars.split { !$0.properties.isAlphabetic && !("0"..."9").contains($0) }
+            .reduce(0) { sum, word in sum + max(1, word.reduce(0) { $0 + ($1.value < 0x2e80 ? 1 : 3) } / 8) }
+        // No window is too small for a short prompt.
+        guard readTokens > 0, tokensMin > 256 else { return }
+        let fillsWindow = (11...20).contains { (0...1).contains((1 << $0) - readTokens) }
+        guard fillsWindow || readTokens < tokensMin * 9 / 10 else { return }
+        throw CallFailure(
+            """
+            the model's server read only \(readTokens) tokens, so it seems to have cut the text; give it less text, or \
+            raise its context length (OLLAMA_CONTEXT_LENGTH for Ollama)
+            """)
     }
 
     /// Returns the body of a successful response. While the server is busy, the request is repeated within the timeout.

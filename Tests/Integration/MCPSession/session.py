@@ -109,7 +109,7 @@ class ScriptedOllama(http.server.BaseHTTPRequestHandler):
         self.send_response_only(200)
         self.end_headers()
         last = asked["messages"][-1]["content"].split()[-1]
-        self.wfile.write(json.dumps({"message": {"content": " Yes \n\n" + last}, "done_reason": last}).encode())
+        self.wfile.write(json.dumps({"message": {"content": " Yes \n\n" + last}, "done_reason": last if last == "length" else "stop"}).encode())
 
 
 def start_cluster(stack, home, count):
