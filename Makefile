@@ -161,6 +161,10 @@ try-openapi: build ## validate docs/openapi.json, generate a client from it and 
 	@scripts/packages debian python3 python3-venv
 	@scripts/try-openapi $(RELEASE)
 
+try-offsite: build ## run the manual's recipe for off-site backups with rclone and SeaweedFS from conda-forge
+	@scripts/packages debian python3
+	@python3 -B Tests/Integration/Recovery/offsite.py $(RELEASE)
+
 try-recovery: build ## validate the chart, and run the manual's recipes for Helm and Docker Compose as processes
 	@scripts/packages debian python3 python3-venv
 	@Tests/Integration/Recovery/run $(RELEASE) $(ARGUMENTS)

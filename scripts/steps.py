@@ -92,6 +92,7 @@ STEPS = [
     campaign("try-monitoring"),
     campaign("try-rolling"),
     campaign("try-recovery", requires=MICROMAMBA),
+    campaign("try-offsite", requires=MICROMAMBA),
     campaign("try-packages", requires=CONTAINERS),
     campaign("try-index", "--rounds 7", requires=PGVECTOR),
     campaign("mutants-index", builds=MUTANTS),

@@ -38,12 +38,18 @@ struct BackupCommand: ParsableCommand {
         var force = false
         @Option(
             help: ArgumentHelp(
-                "Verify the backup, keep only this many in the directory, and report the success to the cluster.",
+                "Verify the backup, keep only this many of the same cluster, and report the success to the cluster.",
                 valueName: "count"))
         var keep: Int?
+        @Option(
+            help: ArgumentHelp(
+                "With --keep, run this with the verified file and the cluster's identity. The backup fails with it.",
+                valueName: "program"))
+        var upload: String?
         @OptionGroup var client: ClientArguments
 
         func validate() throws {
+            guard keep != nil || upload == nil else { throw ValidationError("--upload needs --keep") }
             guard let keep else { return }
             guard keep >= 1 else { throw ValidationError("--keep must be at least 1") }
             guard FileManager.default.fileExists(atPath: path + "/.") else {
@@ -72,8 +78,24 @@ struct BackupCommand: ParsableCommand {
                 throw ToolError("the backup was not verified, so no older one was removed; it is in \(aside): \(error)")
             }
             report(outcome, removed: try retention.keep(keep, including: file))
+            if let upload { try await Self.upload(file, of: outcome.manifest, with: upload) }
             // A fleet's registers are on its root, whose backup would seem recent.
             if shard?["is_root"] != false { try await record(outcome, in: nodes) }
+        }
+
+        /// It runs before the success is recorded, so that the alerts on a backup's age also cover failed uploads.
+        private static func upload(_ file: String, of manifest: BackupManifest, with program: String) async throws {
+            do {
+                guard let identity = manifest.clusterIdentity else {
+                    throw ToolError("the cluster did not tell its identity; upgrade its nodes")
+                }
+                let job = try ForegroundJob(executable: program, arguments: [file, identity], environment: [:])
+                await job.wait()
+                let status = job.finish()
+                guard status == 0 else { throw ToolError("\(program) exited with \(status)") }
+            } catch {
+                throw ToolError("\(file) is valid, but was not uploaded: \(error)")
+            }
         }
 
         /// Stores the time of a verified backup in the cluster, whose metrics then show its age.

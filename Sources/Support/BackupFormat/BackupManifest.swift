@@ -27,6 +27,9 @@ public struct BackupManifest: Hashable, Sendable {
     public static let registerKey = "last-backup"
 
     public var clusterName = ""
+    /// The random identity that tells clusters of one name apart, in hexadecimal. Nil in a backup of a release before
+    /// 0.3.0, or of a cluster that had none yet.
+    public var clusterIdentity: String?
     public var nodeID: UInt64 = 0
     /// The cluster time of the snapshot, in seconds since 1970.
     public var createdSeconds: Int64 = 0
@@ -59,6 +62,7 @@ public struct BackupManifest: Hashable, Sendable {
         }
         var object = JSONObject()
         object["cluster_id"] = .string(clusterName)
+        object["cluster_identity"] = clusterIdentity.map(JSONValue.string)
         object["created_at"] = .string(createdAt)
         object["digest"] = .string(digest)
         object["feature_level"] = number(featureLevel)
@@ -82,6 +86,12 @@ public struct BackupManifest: Hashable, Sendable {
         let format = try Self.number("format", in: document)
         guard format <= Self.format else { throw .laterFormat(format) }
         clusterName = try Self.text("cluster_id", in: document)
+        if document["cluster_identity"] != nil {
+            // It becomes a part of file names.
+            let identity = try Self.text("cluster_identity", in: document)
+            guard [UInt8](hexadecimal: identity, count: 8) != nil else { throw Self.invalid("cluster_identity") }
+            clusterIdentity = identity
+        }
         nodeID = UInt64(try Self.number("node_id", in: document))
         guard let created = Timestamp.parse(try Self.text("created_at", in: document)) else {
             throw Self.invalid("created_at")

@@ -58,6 +58,17 @@ test_sync() {
     is '' ls "$TMPDIR"
 }
 
+test_backup_of_lost_database() {
+    put kept 1
+    ai-memory backup
+    for suffix in db manifest.json; do mv backups/*.$suffix backups/ai-memory-2020-01-02T000000Z.$suffix; done
+    touch backups/ai-memory-2020-01-01T000000Z.db
+    rm ai-memory.db
+    ai-memory backup --keep 1 2> said
+    for origin in 'another cluster' 'unknown origin'; do has "kept 1 backup.s. of $origin" cat said; done
+    is 3 grep -c '2020-' <(ls backups)
+}
+
 test_backup_restore() {
     export AI_MEMORY_DB=$PWD/ai-memory.db
     ai-memory link "$(put kept 1 --ttl-secs 9999)" "$(put 'also kept' 2)"
@@ -66,7 +77,9 @@ test_backup_restore() {
     api namespaces/held/standard -H 'x-agent-id: ada' -d '{"governance":{"write":"approve"}}'
     ai-memory store -n held -T waits -c c
     before=$(api export | jq -S 'del(.exported_at)')
+    ai-memory backup --to first
     mkdir 'my backups'
+    for day in 1 2; do cp first/*.json "my backups/ai-memory-2020-01-0${day}T000000Z.manifest.json"; done
     touch -d 2020-01-01 'my backups'/ai-memory-{2020-01-0{1,2}T000000Z.{db,manifest.json},work.db}
     holds 'keys_unsorted == ["snapshot", "sha256", "bytes", "source_db", "version", "created_at"]' backup --to 'my backups' --keep 2
     snapshot="my backups/$(jq -r .snapshot "$HOME/json")"

@@ -135,6 +135,7 @@ public final class FleetBackup: Sendable {
             "name": .string(shard.name), "file": .string(file), "epoch": .integer(Int64(shard.epoch)),
             "addresses": .array(shard.addresses.map(JSONValue.string)), "bytes": .integer(Int64(saved.bytes)),
             "cluster_id": .string(saved.manifest.clusterName), "index": .integer(Int64(clamping: saved.manifest.index)),
+            "cluster_identity": saved.manifest.clusterIdentity.map(JSONValue.string) ?? .null,
             "memories": .integer(Int64(saved.manifest.memoryCount)),
             "state_sha256": .string(saved.manifest.stateSHA256),
         ]

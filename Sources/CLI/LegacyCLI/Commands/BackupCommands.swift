@@ -11,6 +11,7 @@ import Posix
 /// A snapshot is renamed into place last, so a visible snapshot is always complete and has a manifest.
 enum BackupCommands {
     private static let prefix = "ai-memory-"
+    private static let identityField = "cluster_identity"
     private static let manifestOrder = ["snapshot", "sha256", "bytes", "source_db", "version", "created_at"]
 
     static let backup = Subcommand(
@@ -44,9 +45,11 @@ enum BackupCommands {
             "bytes": .count(Files.status(draft)?.st_size ?? 0), "source_db": .string(source),
             "version": .string(Program.legacyVersion), "created_at": .string(createdAt),
         ]
-        try Files.write(manifest.pretty(inOrder: manifestOrder) + "\n", to: manifestPath(of: path))
+        let identity = try await identity(of: store)
+        let written = manifest.adding(identityField, .optional(identity))
+        try Files.write(written.pretty(inOrder: manifestOrder + [identityField]) + "\n", to: manifestPath(of: path))
         try Files.move(draft, to: path)
-        if call.count("keep") > 0 { try rotate(directory, keeping: name, and: call.count("keep") - 1) }
+        if call.count("keep") > 0 { try rotate(directory, of: identity, keeping: name, and: call.count("keep") - 1) }
         let lines = [
             "Snapshot: \(path)", "Manifest: \(manifestPath(of: path))", "SHA-256 : \(manifest.string("sha256"))",
             "Bytes   : \(manifest.integer("bytes"))",
@@ -54,13 +57,28 @@ enum BackupCommands {
         call.print(lines: call.wantsJSON ? [manifest.text(inOrder: manifestOrder)] : lines)
     }
 
-    /// Deletes old snapshots. Only timestamped names are deleted, because `ai-memory-work.db` could be a user's
-    /// database.
-    private static func rotate(_ directory: String, keeping newest: String, and others: Int) throws(ToolError) {
+    /// Returns nil for a key that may read only some namespaces, whose snapshots must not displace whole ones.
+    private static func identity(of store: StoreClient) async throws -> String? {
+        do {
+            return try await store.get("/cluster/v1/status")[identityField]?.stringValue
+        } catch let refused as ErrorResponse where refused.status == 403 || refused.status == 404 {
+            return nil
+        }
+    }
+
+    /// Deletes old snapshots of one store. Only timestamped names are deleted, because `ai-memory-work.db` could be a
+    /// user's database.
+    private static func rotate(
+        _ directory: String, of identity: String?, keeping newest: String, and others: Int
+    ) throws(ToolError) {
         let older = try snapshots(in: directory).filter { $0 != newest && isNamedByTime($0) }
-        for name in older.dropFirst(others) {
-            try Files.remove(joined(directory, name))
-            try Files.remove(manifestPath(of: joined(directory, name)))
+        let own = BackupRetention.own(older.map { joined(directory, $0) }, cluster: identity) { path in
+            // A missing or damaged manifest leaves the origin unknown, which is reported.
+            (try? JSONValue.parse(Input.bytes(of: manifestPath(of: path))))?[identityField]?.stringValue
+        }
+        for path in own.dropFirst(others) {
+            try Files.remove(path)
+            try Files.remove(manifestPath(of: path))
         }
     }
 

@@ -64,7 +64,12 @@ final class NodeBackups: BackupSource {
             var moment = try await Self.perform(on: applyQueue.submit, { [self] () throws(StoreError) in try pin() })
                 .get()
         else { return nil }
-        manifest.featureLevel = Int(try Self.featureLevel(of: moment.applied))
+        let configuration = try Self.configuration(of: moment.applied)
+        // A restored cluster inherits this level. The one that the store records can be lower.
+        manifest.featureLevel = Int(configuration.featureLevel)
+        if configuration.identity != 0 {
+            manifest.clusterIdentity = withUnsafeBytes(of: configuration.identity.bigEndian) { hexadecimal($0) }
+        }
         // Snapshot and digests run concurrently, because the write-ahead log grows until both have finished.
         let copy = moment.copy
         hasFailed.store(false, ordering: .relaxed)
@@ -96,11 +101,9 @@ final class NodeBackups: BackupSource {
         return Copy(manifest: manifest, path: snapshot.path, owner: self)
     }
 
-    /// Returns the cluster's feature level, which a restored cluster inherits. It is read from the Raft configuration,
-    /// because the level that the store records can be lower.
-    private static func featureLevel(of applied: AppliedState) throws(StoreError) -> UInt16 {
-        guard let stored = applied.configuration else { return 0 }
-        do throws(ConfigurationDecodingError) { return try Configuration.decode(stored.bytes).featureLevel } catch {
+    private static func configuration(of applied: AppliedState) throws(StoreError) -> Configuration {
+        guard let stored = applied.configuration else { return .none }
+        do throws(ConfigurationDecodingError) { return try Configuration.decode(stored.bytes) } catch {
             throw StoreError(doing: "read the configuration of index \(stored.index)", message: "\(error)")
         }
     }
