@@ -33,6 +33,7 @@ import Testing
             try await fixture.expect(0, "archive list --limit 3 --offset 1 --json \(at)", says: #""count":3"#)
             try await fixture.expect(0, "audit --limit 1 \(at)", says: "SHARD", "--before s1:")
             try await fixture.expect(0, "erase far1 --yes \(at)", says: "erased: far1", "of shard s2")
+            try await fixture.expect(0, "archive purge --dry-run \(at)", says: "would purge 3", "(ns=")
             try await fixture.expect(0, "archive purge \(at)", says: "purged 3")
 
             let other = "--endpoints \(fixture.http(2))"

@@ -129,6 +129,16 @@ struct Invocation: Sendable {
 
     var wantsJSON: Bool { flag("json") }
 
+    /// Returns at most `--limit` rows, and says if there are more.
+    /// - Parameter fetch: Returns up to the given number of rows.
+    func limited(_ fetch: (Int) async throws -> [JSONValue]) async throws -> [JSONValue] {
+        let limit = count("limit")
+        let rows = try await fetch(min(limit, .max - 1) + 1)
+        // Scripts for v0.6.3 may parse both streams together.
+        if rows.count > limit, !(wantsJSON && host.isCalledAsAIMemory) { MemoryOutput.noteCut(at: limit) }
+        return Array(rows.prefix(limit))
+    }
+
     /// Prints one line.
     func print(_ text: String) { print(block: text.escapedLine) }
     func print(lines: [String]) { print(block: lines.map(\.escapedLine).joined(separator: "\n")) }

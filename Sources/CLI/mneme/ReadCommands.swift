@@ -34,12 +34,14 @@ struct SearchCommand: AsyncParsableCommand {
     func run() async throws {
         let query = words.joined(separator: " ")
         var filter = MemoryFilter(
-            namespace: namespace, tier: MemoryInput.knownTier(tier), limit: limit, since: since, until: until,
+            namespace: namespace, tier: MemoryInput.knownTier(tier), limit: MemoryPage.probing(limit), since: since,
+            until: until,
             tag: tags, agentID: agentId, asAgent: asAgent)
         filter.reachesSubtree = subtree
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let page = try await client.memoryClient().search(query, filter, consistency: read.consistency)
+            .cut("results", to: limit, beyondPage: "narrow the search")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             var document = JSONObject()
@@ -143,12 +145,14 @@ struct ListCommand: AsyncParsableCommand {
 
     func run() async throws {
         var filter = MemoryFilter(
-            namespace: namespace, tier: MemoryInput.knownTier(tier), limit: limit, offset: offset, since: since,
+            namespace: namespace, tier: MemoryInput.knownTier(tier), limit: MemoryPage.probing(limit), offset: offset,
+            since: since,
             until: until, tag: tags, agentID: agentId)
         filter.reachesSubtree = subtree
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let page = try await client.memoryClient().list(filter, consistency: read.consistency)
+            .cut("memories", to: limit, beyondPage: "continue with --offset")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             print(page.document.text)
@@ -180,6 +184,26 @@ struct PartialArgument: ParsableArguments {
 }
 
 extension MemoryPage {
+    /// The most rows that a node returns at once.
+    private static let rowsMax = 1_000
+
+    /// The limit to ask for: one more row shows whether the list is cut.
+    fileprivate static func probing(_ limit: Int) -> Int { (0..<rowsMax).contains(limit) ? limit + 1 : limit }
+
+    /// Drops that row from the list `member`, and says that there are more.
+    fileprivate func cut(_ member: String, to limit: Int, beyondPage advice: String) -> MemoryPage {
+        var page = self
+        if (0..<memories.count).contains(limit) {
+            page.memories = Array(memories.prefix(limit))
+            page.document[member] = document[member]?.arrayValue.map { .array(Array($0.prefix(limit))) }
+            page.document["count"] = .count(limit)
+            MemoryOutput.noteCut(at: limit)
+        } else if memories.count == Self.rowsMax {
+            Console.error("note: a node returns at most \(Self.rowsMax) results, and there may be more; \(advice)")
+        }
+        return page
+    }
+
     fileprivate func printHint() {
         if missingShards.isEmpty, let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }

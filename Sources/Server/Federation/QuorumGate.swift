@@ -69,7 +69,7 @@ extension Outcome {
         case .stored, .storedBatch, .updated, .deleted, .queued, .decided, .promoted, .linked, .standardSet, .counted:
             true
         case .unfinished(let count, _): count > 0
-        case .recordsWritten, .recordConflict: false
+        case .recordsWritten, .recordConflict, .matched: false
         case .archived(let ids, _): !ids.isEmpty
         case .touched, .registerSet, .leased, .notFound, .versionConflict, .registerConflict, .titleTaken, .idTaken,
             .idempotencyMismatch, .none, .denied, .refused, .voted, .invalidated, .entity, .imported, .pushed,

@@ -122,7 +122,7 @@ extension MemoryOperations {
         case .recordConflict(let step, let version): return .recordConflict(step: step, version: version)
         case .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .versionConflict, .registerConflict,
             .idTaken, .none, .queued, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
-            .unfinished, .leased, .standardSet, .archived, .imported, .pushed, .merged, .recordsWritten:
+            .unfinished, .leased, .standardSet, .archived, .imported, .pushed, .merged, .recordsWritten, .matched:
             options.logger.error("a write ended with an unexpected outcome", metadata: ["outcome": "\(outcome)"])
             return .failed("internal server error")
         }

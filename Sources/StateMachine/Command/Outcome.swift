@@ -75,6 +75,14 @@ public enum Outcome: Hashable, Sendable {
     case recordsWritten([RecordResult])
     /// The condition of this step failed. `version` is that of the record, or nil if it is absent.
     case recordConflict(step: Int, version: Int64?)
+
+    /// What the dry run of a forget or a purge would remove, with the first ids. It exists from feature level 13 on.
+    case matched(count: Int, ids: [String])
+}
+
+extension Array {
+    /// The part that `Outcome.matched` names.
+    var firstMatches: Self { Array(prefix(1_000)) }
 }
 
 /// Counts the results of the items that a federation peer pushed, in the same way as ai-memory v0.6.3.

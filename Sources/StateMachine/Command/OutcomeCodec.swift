@@ -28,6 +28,7 @@ public enum OutcomeCodec {
         case linked = 22
         case counted = 23
         case unfinished = 50
+        case matched = 193
         case invalidated = 24
         case entity = 25
         case standardSet = 26
@@ -112,6 +113,10 @@ public enum OutcomeCodec {
             writer.byte(Kind.unfinished.rawValue)
             writer.signed(Int64(count))
             cursor.write(to: &writer)
+        case .matched(let count, let ids):
+            writer.byte(Kind.matched.rawValue)
+            writer.signed(Int64(count))
+            writer.texts(ids)
         case .leased(let lease):
             writer.byte(Kind.leased.rawValue)
             lease.write(to: &writer)
@@ -228,6 +233,7 @@ public enum OutcomeCodec {
             let title = try text("title", from: &reader)
             let namespace = try text("namespace", from: &reader)
             return .titleTaken(title: title, namespace: namespace, ownerID: try text("owner id", from: &reader))
+        case .matched: return try .matched(count: reader.integer("count"), ids: reader.ids("ids"))
         case .leased: return .leased(try Lease(from: &reader))
         case .recordsWritten:
             return .recordsWritten(try reader.bodies("results", countMax: RecordLimits.countMax, as: RecordResult.self))
@@ -313,7 +319,8 @@ public enum OutcomeCodec {
             report.merged = try mergedIDs(from: &reader)
             return .merged(report)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .leased, .recordsWritten, .recordConflict:
+            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .leased, .recordsWritten, .recordConflict,
+            .matched:
             throw reader.failure("outcome type \(kind.rawValue) was passed to the wrong decoder")
         }
     }

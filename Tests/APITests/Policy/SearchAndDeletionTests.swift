@@ -47,11 +47,12 @@ import Testing
         expectSame(try await node.get("memories").column(), ["kept"])
     }
 
-    @Test func `forget accepts tags, and a dry run only counts`() async throws {
+    @Test func `forget accepts tags, and a dry run only names`() async throws {
         try await node.store("kept")
         try await node.store("old", "'tags':['old']")
         let dry = try await node.expect(200, "POST forget?dry_run=true", "{'namespace':'notes'}")
-        expectSame(dry.text, #"{"deleted":0,"dry_run":true,"would_delete":2}"#)
+        #expect(dry["deleted"] == 0 && dry["dry_run"] == true && dry["would_delete"] == 2)
+        expectSame(dry.column(), ["kept", "old"])
         expectSame(try await node.expect(200, "POST forget", "{'tags':'old'}")["deleted"], 1)
         expectSame(try await node.get("memories").column(), ["kept"])
     }
@@ -78,6 +79,7 @@ import Testing
         try await node.expect(200, "POST forget", "{'tier':'mid'}")
         expectSame(try await node.expect(200, "DELETE archive?namespace=x")["purged"], 1)
         expectSame(try await node.expect(200, "DELETE archive?dry_run=true")["would_delete"], 1)
+        expectSame(try await node.expect(200, "DELETE archive?dry_run=true").column(), ["y"])
         expectSame(try await node.get("archive").column(of: "archived"), ["y"])
     }
 

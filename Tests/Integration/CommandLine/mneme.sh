@@ -126,3 +126,32 @@ test_mneme_short_ids() {
     is 'restored: note-1' mneme archive restore note-1
     ends 1 '^not found in archive: note-1$' mneme archive restore note-1
 }
+
+test_mneme_dry_runs() {
+    serve ai-memory.db
+    export MNEME_ENDPOINTS=$url
+    put approved 1 -n notes
+    id=$(put 'not approved' 2 -n notes)
+    named=$'\n'"  [${id:0:8}] not approved (ns=notes)"
+    is "would forget 1 memories$named" mneme forget -p 'not approved' --dry-run
+    is 'forgot 1 memories' mneme forget -p 'not approved'
+    is "would purge 1 archived memories$named" mneme archive purge --dry-run
+    is 'would purge 0 archived memories' mneme archive purge --dry-run --older-than-days 1
+    is 'purged 1 archived memories' mneme archive purge
+}
+
+test_mneme_cut_lists() {
+    serve ai-memory.db
+    export MNEME_ENDPOINTS=$url
+    api namespaces/held/standard -d '{"governance":{"write":"approve"}}'
+    for namespace in live old held; do for title in a b; do put $title word -n $namespace; done; done
+    mneme forget -n old
+    for line in {mneme,ai-memory}' '{'list -n live','search word','archive list','pending list'}; do
+        read -ra words <<< "$line"
+        has '"count":1' "${words[@]}" --limit 1 --json
+        "${words[@]}" --limit 1 2> said
+        has 'more results than these 1' cat said
+        "${words[@]}" --limit 2 2> said
+        is '' cat said
+    done
+}

@@ -19,6 +19,11 @@ public enum MemoryOutput {
         Console.error("warning: the result is incomplete, because these shards did not answer: \(shards)")
     }
 
+    /// Says that a list has more rows than its limit.
+    public static func noteCut(at limit: Int) {
+        Console.error("note: there are more results than these \(limit); raise --limit to see them")
+    }
+
     /// Prints the result of `get`: the memory, then its links.
     public static func memory(_ memory: MemoryRecord, links: [JSONValue]) {
         Console.write(FieldOrderJSON.text(memory) + "\n")

@@ -59,8 +59,10 @@ enum AgentCommands {
         "list", "List actions, newest first",
         [.option("status", help: "Only this status: pending, approved or rejected"), .limit(100), .partial]
     ) { call in
-        var rows = try await call.store().rows(
-            "/api/v1/pending", "pending", [("status", call["status"]), call.partial], limit: call.count("limit"))
+        var rows = try await call.limited {
+            try await call.store().rows(
+                "/api/v1/pending", "pending", [("status", call["status"]), call.partial], limit: $0)
+        }
         if call.host.isCalledAsAIMemory { rows = rows.map { $0.removing("replaces") } }
         let table = call.table(
             rows.map { $0.adding("title", .string(PendingText.subject(of: $0))) },

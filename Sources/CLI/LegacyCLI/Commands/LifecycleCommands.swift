@@ -1,7 +1,9 @@
 import APICodec
+import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 
 /// The commands that remove memories: `forget`, `consolidate`, `auto-consolidate`, `gc` and `archive`.
 enum LifecycleCommands {
@@ -23,27 +25,45 @@ enum LifecycleCommands {
             "namespace": .optional(call["namespace"]), "pattern": .optional(call["pattern"]), "tier": .optional(tier),
         ])
         let store = try await call.store()
+        if call.flag("dry-run") { try await requireDryRuns(store) }
         // One namespace has one owner.
-        let counts =
+        let results =
             call.flag("namespace")
             ? [try await forgetMatching(conditions, in: store, call)]
             : try await store.onEachShard { try await forgetMatching(conditions, in: $0, call) }
-        let count = counts.reduce(0, +)
-        if call.flag("dry-run") {
-            return call.report(["dry_run": true, "would_delete": .count(count)], or: "would forget \(count) memories")
-        }
+        if call.flag("dry-run") { return report(dryRuns: results, call) { "would forget \($0) memories" } }
+        let count = sum(results, of: "deleted").integer("deleted")
         call.report(["deleted": .count(count)], or: "forgot \(count) memories")
     }
 
-    /// - Returns: the number of memories that were forgotten, or would be in a dry run.
     private static func forgetMatching(
         _ conditions: JSONValue, in store: StoreClient, _ call: Invocation
-    ) async throws -> Int {
+    ) async throws -> JSONValue {
         if !call.flag("dry-run"), try await !forgetDeletes(store, call) {
-            return try await store.send("POST", "/api/v1/forget", conditions).integer("deleted")
+            return try await store.send("POST", "/api/v1/forget", conditions)
         }
         let trial = try await store.send("POST", "/api/v1/forget", conditions.adding("dry_run", true))
-        return call.flag("dry-run") ? trial.integer("would_delete") : try await archive(conditions, in: store)
+        return call.flag("dry-run") ? trial : ["deleted": .count(try await archive(conditions, in: store))]
+    }
+
+    /// v0.6.3 and the first release ignore `dry_run` and would remove the memories, so it is first tried on none.
+    private static func requireDryRuns(_ store: StoreClient) async throws {
+        guard try await store.send("POST", "/api/v1/archive", ["dry_run": true, "ids": []])["dry_run"] == true else {
+            throw ToolError("this server is too old for --dry-run; nothing was done")
+        }
+    }
+
+    /// Prints what the shards would remove. Scripts read the one line of `ai-memory`, so its names go to stderr.
+    private static func report(dryRuns: [JSONValue], _ call: Invocation, summary: (Int) -> String) {
+        let count = sum(dryRuns, of: "would_delete").integer("would_delete")
+        let named = dryRuns.flatMap { $0.rows("memories") }
+        call.report(["dry_run": true, "memories": .array(named), "would_delete": .count(count)], or: summary(count))
+        for row in named where !call.wantsJSON {
+            let line =
+                "  [\(MemoryText.shortID(row.string("id")))] \(row.string("title")) (ns=\(row.string("namespace")))"
+            if call.host.isCalledAsAIMemory { Console.error(line) } else { call.print(line) }
+        }
+        if named.count < count { Console.error("note: \(count - named.count) of them are not named") }
     }
 
     /// Adds up one count in the results of a fleet's shards.
@@ -221,8 +241,9 @@ enum LifecycleCommands {
         "list", "List archived memories, newest first", [.namespace, .limit(50), .offset]
     ) {
         call in
-        let rows = try await call.store().archived(
-            namespace: call["namespace"], limit: call.count("limit"), offset: call.count("offset"))
+        let rows = try await call.limited {
+            try await call.store().archived(namespace: call["namespace"], limit: $0, offset: call.count("offset"))
+        }
         call.report(
             list: "archived", rows, unit: "archived memories", none: "no archived memories",
             table: call.table(
@@ -255,12 +276,19 @@ enum LifecycleCommands {
         [
             .option(
                 "older-than-days", nil, .integer,
-                help: "Only memories archived more than this many days ago; by default all")
+                help: "Only memories archived more than this many days ago; by default all"), .dryRun,
         ]
     ) { call in
-        let query = call.integer("older-than-days").map { "?older_than_days=\($0)" } ?? ""
-        let result = sum(
-            try await call.store().onEachShard { try await $0.send("DELETE", "/api/v1/archive" + query) }, of: "purged")
+        var query = QueryString()
+        query.add("older_than_days", call.integer("older-than-days"))
+        let store = try await call.store()
+        if call.flag("dry-run") {
+            try await requireDryRuns(store)
+            query.add("dry_run", "true")
+        }
+        let results = try await store.onEachShard { try await $0.send("DELETE", "/api/v1/archive" + query.text) }
+        if call.flag("dry-run") { return report(dryRuns: results, call) { "would purge \($0) archived memories" } }
+        let result = sum(results, of: "purged")
         call.report(result, or: "purged \(result.integer("purged")) archived memories")
     }
 

@@ -64,13 +64,15 @@ enum QueryCommands {
             .tier, .limit(20), author, asAgent,
         ]
     ) { call in
-        let (store, words, limit) = (try await call.store(), call.text("query"), call.count("limit"))
-        let query =
-            conditions(call) + [
-                ("q", words), ("as_agent", call["as-agent"]), ("limit", "\(min(limit, StoreClient.pageRowsMax))"),
-            ]
-        let rows = words.allSatisfy(\.isWhitespace) ? [] : try await store.get("/api/v1/search", query).rows("results")
-        if rows.count == StoreClient.pageRowsMax, limit > rows.count {
+        let (store, words) = (try await call.store(), call.text("query"))
+        let rows = try await call.limited { wanted in
+            let query =
+                conditions(call) + [
+                    ("q", words), ("as_agent", call["as-agent"]), ("limit", "\(min(wanted, StoreClient.pageRowsMax))"),
+                ]
+            return words.allSatisfy(\.isWhitespace) ? [] : try await store.get("/api/v1/search", query).rows("results")
+        }
+        if rows.count == StoreClient.pageRowsMax {
             Console.error(
                 "warning: search returns only the best \(rows.count) results; narrow it with -n, --since or --until")
         }
@@ -81,8 +83,10 @@ enum QueryCommands {
     static let list = Subcommand(
         "list", "List memories, highest priority first", filters + [.tier, .limit(20), .offset, author]
     ) { call in
-        let rows = try await call.collectedStore().rows(
-            "/api/v1/memories", "memories", conditions(call), limit: call.count("limit"), offset: call.count("offset"))
+        let rows = try await call.limited {
+            try await call.collectedStore().rows(
+                "/api/v1/memories", "memories", conditions(call), limit: $0, offset: call.count("offset"))
+        }
         guard !call.wantsJSON else { return call.print(JSONValue.counted("memories", rows).text) }
         MemoryOutput.listed(rows.compactMap(MemoryRecord.init))
     }

@@ -159,6 +159,10 @@ private enum Shapes {
     ]
 
     static func removal(counting name: String) -> Shape {
-        [name: .count, "dry_run?": .flag, "would_delete?": .count]
+        [
+            name: .count, "dry_run?": .flag, "would_delete?": .count,
+            "memories?": Shape.list(["id": .text, "namespace": .text, "title": .text])
+                .described("The first 1,000 memories that a dry run would remove."),
+        ]
     }
 }

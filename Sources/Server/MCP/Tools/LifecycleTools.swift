@@ -16,7 +16,7 @@ enum LifecycleTools {
         let count = try await call.operations.forget(
             namespace: namespace, tier: call.tier, pattern: pattern, tags: tags ?? [], isDryRun: call.flag("dry_run"),
             call.caller
-        ).value
+        ).value.count
         if call.flag("dry_run") { return ["dry_run": true, "would_delete": .count(count)] }
         return ["archived": .bool(call.operations.archivesOnCollect), "deleted": .count(count)]
     }
@@ -40,7 +40,7 @@ enum LifecycleTools {
         "gc", .removesMatching, "Remove expired memories now. This also happens automatically.", [.dryRun]
     ) {
         call in
-        let count = try await call.operations.collectExpired(isDryRun: call.flag("dry_run"), call.caller).value
+        let count = try await call.operations.collectExpired(isDryRun: call.flag("dry_run"), call.caller).value.count
         return ["collected": .count(count), "dry_run": .bool(call.flag("dry_run"))]
     }
 
@@ -74,7 +74,7 @@ enum LifecycleTools {
         let count = try await call.operations.purgeArchive(
             olderThanDays: call.integer("older_than_days"), namespace: call.text("namespace").map(WrittenText.trimmed),
             isDryRun: call.flag("dry_run"), call.caller
-        ).value
+        ).value.count
         return call.flag("dry_run") ? ["dry_run": true, "would_delete": .count(count)] : ["purged": .count(count)]
     }
 

@@ -13,7 +13,7 @@ extension MemoryOperations {
     /// Removes the memories that match all given conditions, and returns how many were removed.
     public func forget(
         namespace: String?, tier: Tier?, pattern: String?, tags: [String] = [], isDryRun: Bool = false, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Int> {
+    ) async throws(OperationError) -> Stamped<RemovalReport> {
         if namespace == nil, tier == nil, pattern == nil, tags.isEmpty {
             throw .invalid("at least one of namespace, pattern, or tier is required")
         }
@@ -51,11 +51,13 @@ extension MemoryOperations {
     }
 
     /// Removes all expired memories, in as many commands as needed, and returns how many were removed.
-    public func collectExpired(isDryRun: Bool = false, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+    public func collectExpired(
+        isDryRun: Bool = false, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<RemovalReport> {
         try caller.authorize(isDryRun ? .read : .write, in: Grant.everywhere)
         if isDryRun {
             return try await query("expired", caller) { (reader, now) throws(StoreError) in
-                try reader.expiredCount(at: now.text)
+                RemovalReport(count: try reader.expiredCount(at: now.text))
             }
         }
         let now = try await collectionTime()
@@ -63,8 +65,8 @@ extension MemoryOperations {
         var total = 0
         while true {
             let step = try await remove(.collect(command), caller.withoutIdempotency, at: now)
-            total += step.value
-            if step.value < Self.collectBatch { return step.with(total) }
+            total += step.value.count
+            if step.value.count < Self.collectBatch { return step.with(RemovalReport(count: total)) }
         }
     }
 
@@ -123,7 +125,7 @@ extension MemoryOperations {
     /// - Parameter days: The minimum time since archiving. Nil purges regardless of age.
     public func purgeArchive(
         olderThanDays days: Int?, namespace: String? = nil, isDryRun: Bool = false, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Int> {
+    ) async throws(OperationError) -> Stamped<RemovalReport> {
         try check(namespace.flatMap(Validation.namespace))
         var commandOptions = CommandOptions()
         commandOptions.namespace = namespace

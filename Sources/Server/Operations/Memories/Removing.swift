@@ -1,3 +1,10 @@
+/// What a request removed, or would remove.
+public struct RemovalReport: Sendable {
+    public var count: Int
+    /// The first memories in the dry run of a forget or a purge, from feature level 13 on.
+    public var names: [MemoryName]?
+}
+
 /// Splits a large removal into several commands, called steps, so that none needs more disk space than the node keeps
 /// free.
 ///
@@ -6,14 +13,21 @@
 extension MemoryOperations {
     func remove(
         _ command: Command, _ caller: Caller, at now: Moment, commandOptions: CommandOptions = CommandOptions()
-    ) async throws(OperationError) -> Stamped<Int> {
+    ) async throws(OperationError) -> Stamped<RemovalReport> {
         var commandOptions = bounded(commandOptions)
         var total = 0
         var number = 0
         while true {
             do throws(OperationError) {
                 let step = try await submit(command, caller.forStep(number), at: now, commandOptions: commandOptions)
-                if case .counted(let count) = step.outcome { return step.with(total + count) }
+                if case .counted(let count) = step.outcome { return step.with(RemovalReport(count: total + count)) }
+                if case .matched(let count, let ids) = step.outcome {
+                    let isPurge = if case .purge = command { true } else { false }
+                    let names = try await read("dry run", caller, after: step.stamp) { (reader) throws(StoreError) in
+                        try reader.names(of: ids, areArchived: isPurge)
+                    }
+                    return step.with(RemovalReport(count: count, names: names.value))
+                }
                 guard case .unfinished(let count, let cursor) = step.outcome else { throw refusal(step) }
                 commandOptions.step?.cursor = cursor
                 total = total + count

@@ -63,6 +63,13 @@ extension ApplyContext {
             guard let namespace = try memory(row: number)?.memory.namespace, !mayChange(namespace) else { continue }
             return .refused(.frozen, detail: namespace)
         }
+        if options.isDryRun, meta.has(.historyFixes) {
+            var ids: [String] = []
+            for number in targets.firstMatches {
+                ids += try rows("SELECT id FROM memories WHERE row = ?1", [.integer(number)]) { $0.text(0) }
+            }
+            return .matched(count: targets.count, ids: ids)
+        }
         // Later steps compare `firstIndex` with versions.
         var cursor = options.step?.cursor ?? RemovalCursor(firstIndex: version)
         for (count, number) in targets.enumerated() where !options.isDryRun {

@@ -75,6 +75,7 @@ extension ApplyContext {
             ids.append(id)
         }
         if fleet?.move?.phase == .frozen, let refusal = try refusal(ofProtected: ids) { return refusal }
+        if options.isDryRun, meta.has(.historyFixes) { return .matched(count: ids.count, ids: ids.firstMatches) }
         var purged: [String] = []
         for id in ids where !options.isDryRun && !isStepFull {
             cursor.id = id
