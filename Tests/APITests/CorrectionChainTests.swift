@@ -41,6 +41,18 @@ import Testing
         expectSame(await recall("lantern"), [ids[0]])
     }
 
+    @Test func `reverting the deletions gives back exactly the earlier links`() async {
+        let before = await node.expect(200, "GET links/\(ids[0])", by: "root")
+        for id in ids[1...2] { await remove(id, by: "delete") }
+        for id in ids[1...2].reversed() {
+            let versions = await node.expect(200, "GET /api/v2/memories/\(id)/history", by: "root")["versions"]
+            let body = "{'version':\(versions?.arrayValue?.first?["version"]?.text ?? "")}"
+            await node.expect(200, "POST /api/v2/memories/\(id)/revert", body, by: "root")
+            expectSame(await recall("lantern"), [ids[3], ids[0]])
+        }
+        expectSame(await node.expect(200, "GET links/\(ids[0])", by: "root"), before)
+    }
+
     @Test func `a chain passes over a version that has expired`() async {
         await node.expect(200, "PUT memories/\(ids[1])", "{'expires_at':'2030-01-01T00:00:00Z'}", by: "root")
         node.clock.advance(seconds: 5 * 365 * 86_400)
