@@ -123,7 +123,7 @@ import Testing
         await correct(404, old, json, by: "blue")
         await correct(400, old, "{'content':' '}")
         await correct(400, old, "{'content':'x','namespace':'blue'}")
-        for rules in ["'write':'any','delete':'owner'", "'write':'approve','delete':'any'"] {
+        for rules in ["'write':'any','delete':'owner'", "'write':'owner','delete':'any'"] {
             await node.expect(201, "POST namespaces", "{'namespace':'red','governance':{\(rules)}}", by: "red")
             await correct(403, old, json, by: "rita")
         }

@@ -21,4 +21,31 @@ import Testing
         }
         #expect(items.map(\.list) == [list] && items.first?.id == id)
     }
+
+    @Test(arguments: [true, false])
+    func `a full copy tells only a known peer of cleared standards and removed links`(isKnown: Bool) async throws {
+        let node = try PolicyNode(isLocal: true)
+        for name in ["cleared", "again"] {
+            try await node.setPolicy(name, "'write':'any'")
+            try await node.expect(200, "DELETE namespaces?namespace=\(name)", by: "sam")
+        }
+        try await node.setPolicy("again", "'write':'any'")
+        let (first, second) = (try await node.store("a"), try await node.store("b"))
+        for (link, end) in [
+            (node.link(first, second), "DELETE links"), (node.link(second, first), "POST kg/invalidate"),
+        ] {
+            try await node.expect(201, "POST links", link)
+            try await node.expect(200, end, link)
+        }
+        var items: [PushItem] = []
+        var next: FullCopyCursor? = FullCopyCursor(through: 1 << 40, isKnown: isKnown, acked: 0, ackedAt: nil)
+        while let cursor = next.flatMap({ FullCopyCursor(text: $0.text) }) {
+            let page = try node.fixture.service.store.read { reader throws(StoreError) in try cursor.page(reader) }
+            items += page.items
+            next = page.next
+        }
+        expectSame(items.filter { $0.list == .clears }.map(\.id), isKnown ? ["cleared"] : [])
+        expectSame(items.count { $0.list == .linkRemovals }, isKnown ? 1 : 0)
+        expectSame(items.count { $0.list == .linkEnds }, 1)
+    }
 }

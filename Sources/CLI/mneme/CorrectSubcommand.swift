@@ -27,7 +27,11 @@ struct CorrectSubcommand: AsyncParsableCommand {
     func run() async throws {
         let content = try Input.content(text)
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-        let memory = try await cluster.correct(id: id, content: content, idempotencyKey: idempotencyKey)
-        print(client.json ? memory.fields.text : "corrected: \(memory.id) (ns=\(memory.namespace))")
+        switch try await cluster.requestCorrection(id: id, content: content, idempotencyKey: idempotencyKey) {
+        case .queued(let action, _):
+            print(client.json ? action.document.text : "queued for approval: pending_id=\(action.pendingID)")
+        case .corrected(let memory):
+            print(client.json ? memory.fields.text : "corrected: \(memory.id) (ns=\(memory.namespace))")
+        }
     }
 }

@@ -82,19 +82,39 @@ extension MemoryClient {
     ///   - title: If nil, the beginning of the content.
     ///   - idempotencyKey: If nil, the client generates a key.
     /// - Returns: The new memory.
-    /// - Throws: `ClientError.refused` with status 409 if the memory is already superseded.
+    /// - Throws: `ClientError.refused` with status 409 if the memory is already superseded, or 202 if the correction
+    ///   waits for approval.
     public func correct(
         id: String, content: String, title: String? = nil, idempotencyKey: String? = nil
     ) async throws(ClientError) -> MemoryRecord {
+        switch try await requestCorrection(id: id, content: content, title: title, idempotencyKey: idempotencyKey) {
+        case .corrected(let memory): return memory
+        case .queued(let action, let endpoint):
+            throw .refused(
+                endpoint: endpoint, status: 202,
+                message: "the correction waits for approval as request \(action.pendingID)")
+        }
+    }
+
+    package enum CorrectionResult: Sendable {
+        case corrected(MemoryRecord)
+        case queued(QueuedAction, at: Endpoint)
+    }
+
+    package func requestCorrection(
+        id: String, content: String, title: String? = nil, idempotencyKey: String?
+    ) async throws(ClientError) -> CorrectionResult {
         let body: JSONValue = ["content": .string(content), "title": .nullable(title)]
         let answer = try await send(
             ClientRequest(
                 method: "POST", target: Self.path(id, "correct"), body: body.encoded(),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
-        guard let memory = MemoryRecord(.object(try object(answer))) else {
+        let document = try object(answer)
+        if answer.response.status == 202 { return .queued(QueuedAction(document: document), at: answer.endpoint) }
+        guard let memory = MemoryRecord(.object(document)) else {
             throw unexpectedResponse(answer, "the memory is missing")
         }
-        return memory
+        return .corrected(memory)
     }
 
     /// Deletes a memory only if it still has this version.

@@ -33,6 +33,10 @@ enum PendingFields {
             payload.text.utf8.count <= Validation.contentBytesMax * 3,
             let action = action(text("action_type") ?? "", payload, memoryID: text("memory_id"), at: at)
         else { return nil }
+        let variant = payload.objectValue.flatMap(ActionVariant.init(payload:))
+        guard variant?.correctedID.flatMap(Validation.id) == nil,
+            variant?.archiveReason.flatMap(Validation.archiveReason) == nil
+        else { return nil }
         let votes = value["approvals"]?.arrayValue ?? []
         return PushedPending(
             request: GovernedCommand(action: action, caller: requester, pendingID: id, at: at),
@@ -44,6 +48,12 @@ enum PendingFields {
                 }
                 return .init(agentID: agent, approvedAt: approved)
             })
+    }
+
+    /// Returns the variant that an exported action's payload names, if it fits the kind of action.
+    static func variant(of pending: PushedPending, _ value: JSONValue) -> ActionVariant? {
+        guard let variant = value["payload"]?.objectValue.flatMap(ActionVariant.init(payload:)) else { return nil }
+        return pending.request.action.kind == (variant.correctedID == nil ? .delete : .store) ? variant : nil
     }
 
     private static func action(

@@ -4,7 +4,7 @@ import StateMachine
 /// stream (the numbered record of recent changes) has dropped changes that it lacks.
 ///
 /// The copy proceeds in stages, and its position is persisted as text so that a new leader can resume it. A new peer
-/// receives only rows that it can merge. A known peer also receives the deletions and archivings that it missed.
+/// receives only rows that it can merge. A known peer also receives the removals that it missed.
 /// Changes made after the copy started are pushed from the change stream, which runs concurrently.
 struct FullCopyCursor: Hashable, Sendable {
     enum Stage: String, CaseIterable {
@@ -72,6 +72,7 @@ struct FullCopyCursor: Hashable, Sendable {
         let change = Change(number: through, kind: .stored, id: "")
         switch stage {
         case .tombstones:
+            if let page = try bindingRemovals(reader) { return page }
             let found = try reader.tombstones(after: Int64(field(0)) ?? 0, id: field(2), limit: Self.pageMax)
             let items = try found.map { tombstone throws(StoreError) in
                 try reader.removalItem(.deletions, Change(number: tombstone.number, kind: .deleted, id: tombstone.id))
@@ -100,7 +101,15 @@ struct FullCopyCursor: Hashable, Sendable {
             let key = position.count == 3 ? LinkKey(sourceID: field(0), targetID: field(1), relation: field(2)) : nil
             let found = try reader.links(after: key, limit: Self.pageMax)
             var items: [PushItem] = []
-            for key in found { if let link = try reader.link(key) { items.append(.link(link, change)) } }
+            for key in found {
+                guard let link = try reader.link(key) else { continue }
+                items.append(.link(link, change))
+                guard link.validUntil != nil else { continue }
+                items += try reader.localOnlyPushItems(
+                    Change(
+                        number: through, kind: .invalidated, id: key.sourceID, other: key.targetID, detail: key.relation
+                    ))
+            }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.standards, [])) }
             return (items, at(.links, [last.sourceID, last.targetID, last.relation]))
         case .standards:
@@ -114,6 +123,20 @@ struct FullCopyCursor: Hashable, Sendable {
             guard found.count == Self.pageMax, let last = found.last else { return (items, nil) }
             return (items, at(.pendings, ["\(last.number)"]))
         }
+    }
+
+    /// Reads a page of cleared standards and removed links, or returns nil after the last. Their position is a fourth
+    /// field of the first stage, because a leader of an earlier release abandons a copy whose stage it does not know.
+    private func bindingRemovals(_ reader: StoreReader) throws(StoreError) -> ([PushItem], FullCopyCursor?)? {
+        guard field(2).isEmpty else { return nil }
+        let removals = try reader.bindingRemovals(after: Int64(field(3)) ?? Int64(field(0)) ?? 0, limit: Self.pageMax)
+        guard let last = removals.last else { return nil }
+        var items: [PushItem] = []
+        for var removal in removals {
+            removal.origin = nil
+            items += try reader.localOnlyPushItems(removal)
+        }
+        return (PushItem.merging(items), at(.tombstones, [field(0), field(1), "", "\(last.number)"]))
     }
 
     private func at(_ stage: Stage, _ position: [String]) -> FullCopyCursor {

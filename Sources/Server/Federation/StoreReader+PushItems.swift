@@ -146,7 +146,7 @@ extension StoreReader {
         }
     }
 
-    private func localOnlyPushItems(_ change: Change) throws(StoreError) -> [PushItem] {
+    func localOnlyPushItems(_ change: Change) throws(StoreError) -> [PushItem] {
         let key = LinkKey(sourceID: change.id, targetID: change.other ?? "", relation: change.detail ?? "")
         switch change.kind {
         case .linked: return try link(key).map { [.link($0, change)] } ?? []

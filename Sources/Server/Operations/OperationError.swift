@@ -150,7 +150,7 @@ extension MemoryOperations {
         case .notExecuted: .failed("approved but execution failed")
         case .outdatedRequest:
             .conflict(
-                "memory \(detail) has changed since the version that this update was requested for; "
+                "memory \(detail) has changed since the version that this change was requested for; "
                     + "reject the request, so that its author can make a new one")
         case .conditionFailed:
             .conflict(

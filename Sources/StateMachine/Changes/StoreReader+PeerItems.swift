@@ -97,6 +97,18 @@ extension StoreReader {
         return found
     }
 
+    /// Returns the changes after a number that cleared a standard or removed a link. They include those that have left
+    /// the stream and are kept for the audit log.
+    public func bindingRemovals(after number: Int64, limit: Int) throws(StoreError) -> [Change] {
+        try database.rows(
+            """
+            SELECT \(database.changeColumns) FROM changes WHERE number > ?1
+            AND (kind = \(ChangeKind.standardCleared.rawValue) OR kind = \(ChangeKind.unlinked.rawValue) AND origin IS NULL)
+            ORDER BY number LIMIT ?2
+            """, [.integer(number), .count(limit)]
+        ) { statement throws(StoreError) in try Change(statement) }
+    }
+
     /// Counts the changes after a change number, such as those not yet pushed to a peer.
     public func changeCount(after number: Int64) throws(StoreError) -> Int {
         guard database.has(.changeStream) else { return 0 }

@@ -26,6 +26,8 @@ public struct CommandOptions: CommandBody {
     /// The version that a store or update brings back, from feature level 13 on. Apply sets it for a revert, and it is
     /// encoded only with a request that waits for approval.
     var revertedVersion: UInt64?
+    /// The variant of a governed action. It cannot be combined with `isDryRun`, `step` or `titleCondition`.
+    public var variant: ActionVariant?
 
     public init() {}
 
@@ -33,7 +35,7 @@ public struct CommandOptions: CommandBody {
     /// proposed below feature level 4.
     public var areMandatory: Bool {
         viewingNamespace != nil || isDryRun || step?.cursor != nil || !tags.isEmpty || namespace != nil
-            || titleCondition != nil
+            || titleCondition != nil || variant != nil
     }
 
     func hasExplicitExpiry(of id: String) -> Bool { explicitExpiryIDs.contains { $0.hasSameBytes(as: id) } }
@@ -43,9 +45,12 @@ public struct CommandOptions: CommandBody {
         writer.texts(explicitExpiryIDs)
         writer.optionalText(tierDefaultExpiry)
         writer.byte(replacesRank ? 1 : 0)
-        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise, 3 for conditional, 5 for a
-        // revert.
-        if let titleCondition {
+        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise, 3 for conditional, 4 for a
+        // variant, 5 for a revert.
+        if let variant {
+            writer.byte(4)
+            variant.write(to: &writer)
+        } else if let titleCondition {
             writer.byte(3)
             titleCondition.write(to: &writer)
         } else if let revertedVersion {
@@ -69,6 +74,7 @@ public struct CommandOptions: CommandBody {
         case 1: isDryRun = true
         case 2: step = try RemovalStep(from: &reader)
         case 3: titleCondition = try TitleCondition(from: &reader)
+        case 4: variant = try ActionVariant(from: &reader)
         case 5: revertedVersion = try reader.varint("reverted version")
         case let other: throw reader.failure("mode: \(other) is unknown")
         }

@@ -65,6 +65,17 @@ extension ApplyContext {
         }
     }
 
+    /// Returns the links that a revert of a deleted memory would bring back.
+    func links(deletedWith id: String) throws(StoreError) -> [LinkKey] {
+        guard let removal = try database.lastWrite(of: id), removal.kind == .deleted,
+            let kept = try keptState(removal.number)
+        else { return [] }
+        let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: removal) }
+        return rows.filter { row in row.tableNumber == Table.archivedLinks.number }.map { row in
+            LinkKey(sourceID: row.values[0].asText, targetID: row.values[1].asText, relation: row.values[2].asText)
+        }
+    }
+
     /// Passes a link on to its other end, which is deleted too, so that the order of two reverts does not matter.
     private func keep(_ row: DependentRow, with deletion: Change) throws(StoreError) {
         guard let kept = try keptState(deletion.number), mayChange(kept.memory.namespace) else { return }

@@ -24,11 +24,10 @@ extension ApplyContext {
             if let missing = try refusal(ofMissing: merge.ids) { return missing }
             let storing = try evaluate(.store, in: storedSpelling(merge.namespace), caller: merge.agentID, target: nil)
             return try storing.and(evaluate(removing: merge.ids, by: merge.agentID)).refusal
-        case .link(let link): return try refusal(ofMissing: [link.key.sourceID, link.key.targetID])
+        case .link(let link): return try refusal(of: link)
         case .signedLink(let signed): return try authorize(.link(signed.link))
-        case .unlink(let link): return try refusal(ofMissing: [link.sourceID, link.targetID]).map { _ in .counted(0) }
-        case .invalidate(let invalidation):
-            return try refusal(ofMissing: [invalidation.key.sourceID, invalidation.key.targetID]).map { _ in .notFound }
+        case .unlink(let link): return try refusal(of: link)
+        case .invalidate(let invalidation): return try refusal(of: invalidation)
         case .registerEntity(let entity):
             let namespace = try storedSpelling(entity.namespace)
             let held = try titleHolder(namespace, entity.name, at: entity.at)
@@ -63,6 +62,22 @@ extension ApplyContext {
         }
     }
 
+    private func refusal(of link: LinkCommand) throws(StoreError) -> Outcome? {
+        if let missing = try refusal(ofMissing: [link.key.sourceID, link.key.targetID]) { return missing }
+        return try refusal(ofChanging: link.key, isAdding: true)
+    }
+
+    private func refusal(of link: UnlinkCommand) throws(StoreError) -> Outcome? {
+        if try refusal(ofMissing: [link.sourceID, link.targetID]) != nil { return .counted(0) }
+        let relation = options.relation ?? SuccessorChains.relation
+        return try refusal(ofChanging: LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: relation))
+    }
+
+    private func refusal(of invalidation: InvalidateCommand) throws(StoreError) -> Outcome? {
+        let key = invalidation.key
+        return try refusal(ofMissing: [key.sourceID, key.targetID]) == nil ? refusal(ofChanging: key) : .notFound
+    }
+
     private func refusal(ofMissing ids: [String]) throws(StoreError) -> Outcome? {
         for id in ids where try visibleMemory(id: id) == nil { return .refused(.memoryMissing, detail: id) }
         return nil
@@ -95,6 +110,7 @@ extension ApplyContext {
         guard !target.hasSameBytes(as: memory.namespace) else { return (all, memory.namespace) }
         all = try all.and(evaluateWithOwnerOverride(.delete, in: memory.namespace, target: memory))
         let there = try evaluate(.store, in: target, caller: callerName, target: nil)
+            .and(evaluate(linksOf: memory.id, arrivingIn: target))
         return (all.and(there), there.needsApproval ? target : memory.namespace)
     }
 

@@ -200,7 +200,18 @@ extension ApplyContext {
         guard needsAuthorization else { return nil }
         if let reason = try denialReason(forUnsigned: memory, over: existing) { return reason }
         var all = try evaluateWithOwnerOverride(.store, in: memory.namespace, target: nil)
+        if existing?.namespace.hasSameBytes(as: memory.namespace) != true {
+            all = try all.and(evaluate(linksOf: memory.id, arrivingIn: memory.namespace))
+        }
         guard let existing else { return all.denialReason }
+        if meta.has(.historyFixes), let expiry = memory.expiresAt, existing.expiresAfter(expiry) {
+            all = try all.and(evaluateWithOwnerOverride(.delete, in: existing.namespace, target: existing))
+        }
+        let promotes =
+            (memory.tier == .long && existing.tier != .long) || (memory.expiresAt == nil && existing.expiresAt != nil)
+        if meta.has(.historyFixes), promotes {
+            all = try all.and(evaluateWithOwnerOverride(.promote, in: existing.namespace, target: existing))
+        }
         all = try all.and(evaluate(accessing: existing, by: callerName)).and(
             evaluate(changingPoliciesIn: existing, by: callerName))
         let isOthers = existing.author.map { !Authorship.isSameAgent($0, callerName) } ?? false

@@ -85,10 +85,16 @@ extension StoreReader {
         let sql = "SELECT \(PendingRow.columns) FROM pending WHERE number = ?1"
         return Self.selection(numbers, sql) { [namespaces, viewingNamespace] (statement, reader) throws(StoreError) in
             let row = try PendingRow(statement)
+            let viewer = reader.restricted(to: namespaces).viewed(from: viewingNamespace)
             var action = PendingAction(row)
+            action.payload = try viewer.visiblePayload(of: row)
             if let now, row.status == PendingRow.pending {
-                action.replaced = try reader.restricted(to: namespaces).viewed(from: viewingNamespace)
-                    .memory(replacedBy: row.request().command.action, now: now)
+                let (request, options) = try row.request()
+                if let id = options.variant?.correctedID {
+                    action.replaced = try viewer.memory(id: id).flatMap { viewer.canSee($0) ? $0 : nil }
+                } else {
+                    action.replaced = try viewer.memory(replacedBy: request.action, now: now)
+                }
             }
             return action
         }

@@ -154,6 +154,7 @@ extension StoreReader {
         var source = ExportSource(.pending)
         source.isDescending = true
         source.parts.requireVisible(from: visibilityScope, in: .pending)
+        source.parts.requireVisibleRequestText(from: visibilityScope)
         source.form = { (statement, reader) throws(StoreError) in
             let row = try PendingRow(statement)
             let (command, terms) = try row.request()

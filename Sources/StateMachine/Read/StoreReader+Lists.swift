@@ -36,10 +36,12 @@ public struct PendingAction: Hashable, Sendable, Codable {
     /// The action's place in the list of a fleet.
     public var position: TimePosition { TimePosition(time: requestedAt, id: id) }
     public var isUndecided: Bool { status == PendingRow.pending }
-    /// Whether federation peers are told of the action. ai-memory v0.6.3 cannot execute an update or check the
-    /// condition of a store, so peers get only the result of those.
+    /// Whether federation peers are told of the action. ai-memory v0.6.3 cannot execute an update or a variant, or
+    /// check the condition of a store, so peers get only the result of those.
     public var isSharedWithPeers: Bool {
-        action != ActionKind.update.name && MetadataFields.object(payload)?[TitleCondition.payloadKey] == nil
+        let fields = MetadataFields.object(payload) ?? JSONObject()
+        return action != ActionKind.update.name && fields[TitleCondition.payloadKey] == nil
+            && ActionVariant(payload: fields) == nil
     }
 }
 

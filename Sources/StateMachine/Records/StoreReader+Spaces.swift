@@ -28,6 +28,16 @@ extension StoreReader {
         return page
     }
 
+    /// Whether this space or one below it has records, or changes that are still kept.
+    public func hasUsed(_ space: RecordSpace) throws(StoreError) -> Bool {
+        try database.row(
+            """
+            SELECT 1 FROM record_spaces WHERE path >= ?1 AND path < ?2 UNION ALL
+            SELECT 1 FROM changes WHERE namespace >= ?3 AND namespace < ?3 || '0' AND \(Change.isOfRecordSQL)
+            """, [.blob(space.path), .blob(space.path + [0xFF]), .text(space.namespace)]
+        ) { _ in true } ?? false
+    }
+
     /// Visits each matching space, cut to the query's depth, with its number of live records.
     private func visitSpaces(
         _ query: SpaceQuery, at now: Int64, _ visit: (RecordSpace, Int) -> Bool

@@ -101,6 +101,11 @@ extension StoreWorkload {
         if case .governed = envelope.command, random.next(below: 3) == 0 {
             options.isDryRun = false
             options.titleCondition = random.pick([.absent, .exists, .version(UInt64(random.next(below: 200)))])
+        } else if case .governed(let request) = envelope.command, case .delete(let delete) = request.action,
+            delete.expectedVersion == nil, options.replacesRank
+        {
+            options.isDryRun = false
+            options.variant = .archiving(reason: "forget")
         }
         envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])

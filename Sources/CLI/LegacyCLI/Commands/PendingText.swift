@@ -34,7 +34,11 @@ enum PendingText {
         }
         let payload = row["payload"] ?? [:]
         switch row.string("action_type") {
-        case "delete": return lines + ["", "requested: delete memory \(payload.string("id"))"]
+        case "store" where payload["supersedes"] != nil:
+            return lines + ["", "requested correction:"] + described(payload)
+        case "delete":
+            let verb = payload["archive_reason"] == nil ? "delete" : "archive"
+            return lines + ["", "requested: \(verb) memory \(payload.string("id"))"]
         case "promote":
             let effect = payload["to_namespace"]?.stringValue.map { "a copy in \($0)" } ?? "the long tier"
             return lines + ["", "requested: promote memory \(payload.string("id")) to \(effect)"]

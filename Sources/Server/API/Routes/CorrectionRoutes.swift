@@ -8,8 +8,8 @@ enum CorrectionRoutes {
     static let all: [Route] = [
         Route(
             "POST", "/api/v2/memories/{id}/correct", .write, correct, id: "correctMemory", tag: .memories,
-            summary: "Store a memory that supersedes this one", body: Shapes.correction, responses: [201: .memory],
-            traits: [.versioned])
+            summary: "Store a memory that supersedes this one", body: Shapes.correction,
+            responses: [201: .memory, 202: Shape.queuedAction], traits: [.versioned])
     ]
 
     private static func correct(_ call: RouteCall) async throws -> APIResponse {
@@ -25,7 +25,11 @@ enum CorrectionRoutes {
         input.metadata = fields.present("metadata")
         input.signature = try MemorySignature.parse(fields.value("signature"))
         let result = try await call.operations.correct(id: call.parameter, input, call.claimant(fields))
-        return result.response(201, .object(result.value.jsonObject)).tagged(version: result.value.version)
+        switch result.value {
+        case .done(let memory): return result.response(201, .object(memory.jsonObject)).tagged(version: memory.version)
+        case .waitsForApproval(let pendingID, let id):
+            return result.response(202, MemoryRoutes.pendingJSON(.store, pendingID, id))
+        }
     }
 }
 

@@ -109,6 +109,7 @@ enum TransferRoutes {
             request.options.tierDefaultExpiry = try row.time("tier_expires_at")
             let condition = value["payload"]?[TitleCondition.payloadKey]?.stringValue
             request.options.titleCondition = condition.map(TitleCondition.init(exported:))
+            request.options.variant = PendingFields.variant(of: pending, value)
             request.isVersionCurrent = try row.optionalBool("is_version_current")
             batch.add(request)
         }

@@ -36,8 +36,7 @@ enum ProjectTools {
         switch try await call.operations.remember(call.requiredText("text"), in: project, source: "claude", call.caller)
             .value
         {
-        case .waitsForApproval(let id, _):
-            return .string("Not done yet: this needs approval. The user can give it with: mneme pending approve \(id)")
+        case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let memory):
             let verb = memory.isNew ? "Remembered" : "Already remembered"
             let answer = "\(verb) as \(MemoryLines.shortID(memory.id)) in \(project)."
@@ -105,8 +104,10 @@ enum ProjectTools {
     ) { call in
         var correction = CorrectionInput(content: MemoryOperations.withoutBlankEnds(try call.requiredText("text")))
         (correction.tier, correction.source) = (.long, "claude")
-        let memory = try await call.operations.correct(id: memoryID(of: call), correction, call.caller).value
-        return .string("Corrected as \(MemoryLines.shortID(memory.id)) in \(memory.namespace).")
+        switch try await call.operations.correct(id: memoryID(of: call), correction, call.caller).value {
+        case .waitsForApproval(let id, _): return waiting(for: id)
+        case .done(let memory): return .string("Corrected as \(MemoryLines.shortID(memory.id)) in \(memory.namespace).")
+        }
     }
 
     private static let forget = Tool(
@@ -116,8 +117,10 @@ enum ProjectTools {
         let found = try await find(id, call)
         let corrected = try await correctedMemories(by: found, call)
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
-        let result = try await call.operations.archive(ids: [found?.memory.id ?? id], reason: "forget", call.caller)
-        if result.value.archived.isEmpty { throw CallFailure.memoryNotFound }
+        switch try await call.operations.forget(id: found?.memory.id ?? id, call.caller).value {
+        case .waitsForApproval(let id, _): return waiting(for: id)
+        case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
+        }
         var lines = ["Forgotten. The user can undo this with: mneme revert \(id)"]
         for old in corrected where try await call.operations.successor(of: old, call.caller) == nil {
             lines.append(
@@ -176,6 +179,10 @@ enum ProjectTools {
             throw CallFailure("budget_tokens must be at least \(budgets.lowerBound)")
         }
         return min(tokens, budgets.upperBound)
+    }
+
+    private static func waiting(for id: String) -> JSONValue {
+        .string("Not done yet: this needs approval. The user can give it with: mneme pending approve \(id)")
     }
 
     private static func joined(_ lines: [String], _ last: String?) -> JSONValue {

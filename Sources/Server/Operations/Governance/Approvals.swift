@@ -69,6 +69,8 @@ extension MemoryOperations {
         case .decided(let memoryID, let decider):
             return committed.with(.executed(memoryID: memoryID, decidedBy: decider))
         case .voted(let votes, let quorum): return committed.with(.voted(votes: votes, quorum: quorum))
+        case .titleTaken(_, let namespace, _) where caller.readableNamespaces?.contains(namespace) == false:
+            throw OperationError(.conflict("the title already exists in namespace '\(namespace)'"), at: committed.stamp)
         case .refused(let refusal, let detail):
             throw OperationError(
                 Self.approvalRefused(refusal, detail), cause: .refused(refusal, detail: detail), at: committed.stamp)

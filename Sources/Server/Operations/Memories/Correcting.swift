@@ -47,11 +47,12 @@ public struct CorrectionInput: Sendable {
 }
 
 extension MemoryOperations {
-    /// Stores a memory that supersedes another, and returns it. A title that is in use gets the new id as a suffix.
+    /// Stores a memory that supersedes another, or queues it for approval. A title that is in use gets
+    /// the new id as a suffix.
     /// - Parameter id: The id, or a unique prefix, of a memory that is not superseded yet.
     public func correct(
         id: String, _ correction: CorrectionInput, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Memory> {
+    ) async throws(OperationError) -> Stamped<Governed<Memory>> {
         try check(Validation.id(id) ?? Validation.content(correction.content))
         try caller.authorize(.write)
         try await requireHolder(of: .memory(id), caller)
@@ -70,7 +71,7 @@ extension MemoryOperations {
         }
         let committed = try await submit(
             .correct(CorrectCommand(id: old.id, store: store, caller: agentID)), caller, at: now)
-        guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
-        return committed.with(memory)
+        guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
+        return committed.with(.done(memory))
     }
 }

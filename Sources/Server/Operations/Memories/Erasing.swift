@@ -67,6 +67,7 @@ extension MemoryOperations {
         }
         try await authorizeErasure(caller)
         try await requireLevel(FeatureLevel.records, for: "erasing records", caller)
+        try await refusePattern(selection.space, labels: ["*", "**"], caller)
         if includingLabels { try await requireLevel(FeatureLevel.historyFixes, for: "erasing labels", caller) }
         let now = try await synchronizedNow()
         let matches = try await read("erasable records", caller) { reader throws(StoreError) in

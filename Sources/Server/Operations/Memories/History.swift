@@ -66,9 +66,13 @@ extension MemoryOperations {
         try requireOnlyShard(within: request.namespace, caller)
         try await requireLevel(FeatureLevel.history, for: "undo", caller)
         let agent = try agentID(of: caller)
-        return try await query("undo plan", caller) { (reader, now) throws(StoreError) in
+        let plan = try await query("undo plan", caller) { (reader, now) throws(StoreError) in
             try reader.undoPlan(request, for: .init(agentID: agent, permit: caller.permit, now: now.text))
         }
+        if let name = request.namespace, name != Grant.everywhere, request.afterID.isEmpty, plan.value.next == nil {
+            try refusePattern(Grant(.read, in: name).root, found: plan.value.steps.count)
+        }
+        return plan
     }
 
     /// Returns the cluster's limits on history, outcomes and the change stream.

@@ -18,6 +18,8 @@ extension MemoryOperations {
             throw .invalid("at least one of namespace, pattern, or tier is required")
         }
         try check(namespace.flatMap(Validation.namespace) ?? Validation.tags(tags))
+        // The namespace `team/**` holds the standard of that subtree, which would be forgotten in its place.
+        if namespace?.split(separator: "/").last == "**" { try refusePattern(namespace) }
         if let pattern, pattern.utf8.count > Self.patternBytesMax {
             throw .invalid("pattern exceeds max size of \(Self.patternBytesMax) bytes")
         }
@@ -31,7 +33,9 @@ extension MemoryOperations {
         var commandOptions = CommandOptions()
         commandOptions.tags = tags
         commandOptions.isDryRun = isDryRun
-        return try await remove(.forget(command), caller, at: now, commandOptions: commandOptions)
+        let removed = try await remove(.forget(command), caller, at: now, commandOptions: commandOptions)
+        try refusePattern(namespace, found: removed.value.count)
+        return removed
     }
 
     /// Replaces several memories with one summary, and returns the id of the summary.
@@ -137,8 +141,10 @@ extension MemoryOperations {
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
             return Timestamp.text(nanoseconds: overflow ? .min : Timestamp.difference(now.nanoseconds, age))
         }
-        return try await remove(
+        let removed = try await remove(
             .purge(PurgeCommand(archivedBefore: before)), caller, at: now, commandOptions: commandOptions)
+        try refusePattern(namespace, found: removed.value.count)
+        return removed
     }
 
     /// Moves a memory out of the archive, or throws if it is not archived.

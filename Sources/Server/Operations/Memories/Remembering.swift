@@ -1,4 +1,4 @@
-// The operations behind the agent tools: storing a bare text, and reading the memories that are current.
+// The operations behind the agent tools: storing and forgetting a bare text, and reading the memories that are current.
 
 extension MemoryOperations {
     /// The cost of a list of current memories grows with its offset.
@@ -26,6 +26,28 @@ extension MemoryOperations {
         case .stored(let id, _, let isNew): return committed.with(.done((id, isNew)))
         case .promoted(let id): return committed.with(.done((id, false)))
         default: return try pendingResult(committed, .store)
+        }
+    }
+
+    /// Archives the memory with exactly this id, or queues that for approval.
+    /// - Returns: false if there is no such memory.
+    public func forget(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<Bool>> {
+        let reason = "forget"
+        try check(Validation.id(id))
+        try await requireHolder(of: IDSearch(.live, [id]), caller)
+        guard try await hasLevel(FeatureLevel.historyFixes, caller) else {
+            let result = try await archive(ids: [id], reason: reason, caller)
+            return result.with(.done(!result.value.archived.isEmpty))
+        }
+        var commandOptions = CommandOptions()
+        commandOptions.variant = .archiving(reason: reason)
+        let now = now()
+        let command = try await governed(.delete(DeleteCommand(id: id)), by: agentID(of: caller), caller, at: now)
+        let committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
+        switch committed.outcome {
+        case .archived(let ids, _): return committed.with(.done(!ids.isEmpty))
+        case .notFound: return committed.with(.done(false))
+        default: return try pendingResult(committed, .delete)
         }
     }
 

@@ -14,6 +14,10 @@ extension MemoryOperations {
         try requireWriter(ofRecords: steps.map(\.access.selection), caller)
         try await requireLevel(FeatureLevel.records, for: "writing records", caller)
         try await requireLevel(Command.writeRecords(command).featureLevel, for: "storing vectors", caller)
+        for step in steps {
+            guard case .deleteAll(let selection) = step.action else { continue }
+            try await refusePattern(selection.space, labels: ["**"], caller)
+        }
         let committed = try await submit(.writeRecords(command), caller, at: synchronizedNow())
         guard case .recordsWritten(let results) = committed.outcome else { throw refusal(committed) }
         try requireUndivided(steps.map(\.access.selection), caller)

@@ -1,11 +1,11 @@
 /// Stores a new memory next to an existing one, and links it as that memory's successor. Both happen or neither.
 ///
-/// The correction displaces the memory in recall, so policies treat it as a store that overwrites the memory.
+/// The correction displaces the memory in recall, so policies treat it as an edit of that memory.
 public struct CorrectCommand: CommandDefinition {
     static let number: UInt8 = 103
     static let featureLevel = FeatureLevel.history
     /// The number of Unicode scalars kept of a title that needs a suffix.
-    private static let titleScalarsMax = 200
+    fileprivate static let titleScalarsMax = 200
 
     /// The memory to supersede.
     public var id: String
@@ -31,45 +31,70 @@ public struct CorrectCommand: CommandDefinition {
         caller = try reader.text("caller")
     }
 
-    /// - Returns: `updated` with the new memory, or a refusal.
-    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
-        context.caller = caller
-        guard let old = try context.visibleMemory(id: id)?.memory, try !context.isExpired(old, at: store.at) else {
+    /// - Returns: `updated` with the new memory, `queued`, or a refusal.
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.correct(self) }
+}
+
+extension ApplyContext {
+    fileprivate func correct(_ command: CorrectCommand) throws(StoreError) -> Outcome {
+        caller = command.caller
+        var sent = command.store
+        guard let old = try visibleMemory(id: command.id)?.memory, try !isExpired(old, at: sent.at) else {
             return .notFound
         }
-        var store = self.store
-        store.namespace = old.namespace
-        // A store under a title that is in use would replace that memory's text.
-        if try context.titleHolder(store.namespace, store.title, at: store.at) != nil {
-            store.title = "\(String(store.title.unicodeScalars.prefix(Self.titleScalarsMax))) (\(store.id))"
-        }
-        if let refusal = try refusal(of: store, over: old, in: context) { return refusal }
-        let outcome = try context.storeAndNotify(store, caller: caller)
-        guard case .stored(let newID, _, _) = outcome else { return outcome }
-        let key = LinkKey(sourceID: newID, targetID: old.id, relation: SuccessorChains.relation)
-        _ = try context.link(LinkCommand(key: key, at: store.at))
-        return try context.memory(id: newID).map { .updated($0.memory) } ?? outcome
-    }
-
-    private func refusal(
-        of store: StoreCommand, over old: Memory, in context: ApplyContext
-    ) throws(StoreError) -> Outcome? {
-        let decision = try context.evaluate(store, in: store.namespace, by: caller)
-            .and(context.evaluate(overwriting: old, by: caller))
-        if decision.needsApproval {
+        sent.namespace = old.namespace
+        let titled = try withFreeTitle(sent)
+        let decision =
+            try meta.has(.historyFixes)
+            ? evaluate(superseding: old)
+            : evaluate(titled, in: old.namespace, by: callerName).and(evaluate(overwriting: old, by: callerName))
+        if decision.needsApproval, !meta.has(.historyFixes) {
             return .denied(
                 reason: "governance: this needs approval, which a correction cannot wait for; update the memory instead"
             )
         }
-        if let refusal = decision.refusal { return refusal }
-        if let refusal = try context.refusal(ofSigning: store, isSent: true) { return refusal }
-        if try context.titleHolder(store.namespace, store.title, at: store.at) != nil { return .idTaken(id: store.id) }
-        // A second correction of one memory would leave two current versions.
-        var visibility = VisibilityScope()
-        if let position = context.options.viewingNamespace {
-            visibility.viewingNamespace = try context.storedSpelling(position)
+        if case .deny(let reason) = decision { return .denied(reason: reason) }
+        if let refusal = try refusal(ofSigning: titled, isSent: true) { return refusal }
+        if try titleHolder(titled.namespace, titled.title, at: sent.at) != nil { return .idTaken(id: sent.id) }
+        if let refusal = try refusal(ofSuperseded: old, at: sent.at) { return refusal }
+        guard decision.needsApproval else { return try store(titled, superseding: old.id) }
+        options.variant = .correction(of: old.id)
+        // An approval gives the memory a new id, so the request can have this one.
+        let request = GovernedCommand(action: .store(sent), caller: callerName, pendingID: sent.id, at: sent.at)
+        return try queue(request, namespace: old.namespace, target: old)
+    }
+
+    /// A store under a title that is in use would replace that memory's text.
+    func withFreeTitle(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
+        guard try titleHolder(sent.namespace, sent.title, at: sent.at) != nil else { return sent }
+        var store = sent
+        store.title = "\(String(sent.title.unicodeScalars.prefix(CorrectCommand.titleScalarsMax))) (\(sent.id))"
+        return store
+    }
+
+    func store(_ correction: StoreCommand, superseding id: String) throws(StoreError) -> Outcome {
+        let outcome = try storeAndNotify(correction, caller: callerName)
+        guard case .stored(let newID, _, _) = outcome else { return outcome }
+        let key = LinkKey(sourceID: newID, targetID: id, relation: SuccessorChains.relation)
+        _ = try link(LinkCommand(key: key, at: correction.at))
+        return try memory(id: newID).map { .updated($0.memory) } ?? outcome
+    }
+
+    /// Checks a correction again, because its memory or the policies may have changed while it waited.
+    func refusal(ofApproving row: PendingRow, correcting id: String, at: String) throws(StoreError) -> Outcome? {
+        guard let old = try memory(id: id)?.memory, try !isExpired(old, at: at) else {
+            return .refused(.memoryMissing, detail: id)
         }
-        var chains = try SuccessorChains(context.database, visibility: visibility, now: store.at)
+        guard old.namespace.hasSameBytes(as: row.namespace) else { return .refused(.outdatedRequest, detail: id) }
+        if case .deny(let reason) = try reevaluate(row) { return .denied(reason: reason) }
+        return try refusal(ofSuperseded: old, at: at)
+    }
+
+    /// A second correction of one memory would leave two current versions.
+    private func refusal(ofSuperseded old: Memory, at: String) throws(StoreError) -> Outcome? {
+        var visibility = VisibilityScope()
+        if let position = options.viewingNamespace { visibility.viewingNamespace = try storedSpelling(position) }
+        var chains = try SuccessorChains(database, visibility: visibility, now: at)
         return try chains.chain(after: old).last.map { .refused(.superseded, detail: $0.id) }
     }
 }

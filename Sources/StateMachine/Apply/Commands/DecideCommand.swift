@@ -131,6 +131,7 @@ extension ApplyContext {
         let (queued, requestOptions) = try row.request()
         if !isFromPeer, let refusal = try reauthorize(pending: queued, token: row.token()) { return refusal }
         options.revertedVersion = isFromPeer ? nil : requestOptions.revertedVersion
+        options.variant = requestOptions.variant
         options.replacesRank = requestOptions.replacesRank
         options.tierDefaultExpiry = Self.shifted(requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)
         options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
@@ -143,13 +144,15 @@ extension ApplyContext {
             let holder = try titleHolder(store.namespace, store.title, at: command.at)
             guard condition.holds(for: holder) else { return .refused(.conditionFailed, detail: condition.text) }
         }
-        if meta.has(.changeStream), !isFromPeer { try preserveChanges(since: row, queued.action, at: command.at) }
+        if meta.has(.changeStream), !isFromPeer, options.variant == nil {
+            try preserveChanges(since: row, queued.action, at: command.at)
+        }
         switch try execute(queued.action, of: queued.caller, command, asOf: isFromPeer ? row.requestedAt : nil) {
         case .stored(let id, _, _), .deleted(let id), .promoted(let id): memoryID = id
         case .updated(let memory): memoryID = memory.id
         case .notFound where meta.has(.policyEnforcement) && !isFromPeer:
             return .refused(.memoryMissing, detail: row.memoryID ?? "")
-        case .notFound: memoryID = row.memoryID ?? ""
+        case .notFound, .archived: memoryID = row.memoryID ?? ""
         case .versionConflict(let current):
             return .refused(.notExecuted, detail: "memory \(current.id) was changed since (version \(current.version))")
         case let outcome:
@@ -157,11 +160,15 @@ extension ApplyContext {
             // so the printed form of `Outcome` must not change.
             return .refused(.notExecuted, detail: "\(outcome)")
         }
+        // The request now holds a copy of the correction's text, and must lose it when the correction is removed.
+        if options.variant?.correctedID != nil { row.memoryID = memoryID }
         row.status = PendingRow.approved
         row.decidedBy = decider
         row.decidedAt = command.at
         // `row` was read before the deletion removed the memory's title from its requests.
-        if meta.has(.history), row.action == .delete, try !isArchived(memoryID) || meta.has(.historyFixes) {
+        if meta.has(.history), row.action == .delete, options.variant == nil,
+            try !isArchived(memoryID) || meta.has(.historyFixes)
+        {
             row = try row.withoutText()
         }
         try update(.pending, row.values)
@@ -188,6 +195,7 @@ extension ApplyContext {
                 return .refused(.outdatedRequest, detail: store.id)
             }
         }
+        if let id = options.variant?.correctedID { return try refusal(ofApproving: row, correcting: id, at: at) }
         if case .store(let store) = action, try isRevert(store),
             let holder = try titleHolder(store.namespace, store.title, at: at)
         {
@@ -253,9 +261,11 @@ extension ApplyContext {
             {
                 return .stored(id: existing.id, version: existing.version, created: false)
             }
+            if options.variant?.correctedID != nil { store = try withFreeTitle(store) }
             if let refusal = try refusal(ofSigning: store, isSent: false) { return refusal }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
+            if options.variant != nil { return try perform(action, caller: caller) }
             let checksVersion = meta.has(.changeStream)
             return try self.delete(
                 DeleteCommand(id: delete.id, expectedVersion: checksVersion ? delete.expectedVersion : nil))

@@ -12,6 +12,7 @@ public struct FullImportCommand: CommandDefinition {
     }
 
     var requiredLevel: UInt16 {
+        if extras.requests.contains(where: { $0.options.variant != nil }) { return FeatureLevel.historyFixes }
         if extras.requests.contains(where: { $0.options.titleCondition != nil }) { return FeatureLevel.records }
         return extras.requests.reduce(Self.featureLevel) { max($0, $1.pending.request.requiredLevel) }
     }
@@ -36,6 +37,10 @@ extension ApplyContext {
         for request in extras.requests { try importPendingAction(request, &report) }
         var setters: [ExportExtras.Pair] = []
         for pair in extras.policySetters where try standard(of: pair.key) == nil { setters.append(pair) }
+        var archivedLinks: [ImportedLink] = []
+        for link in extras.archivedLinks where try allows(imported: link.key, into: .archivedLinks, &report) {
+            archivedLinks.append(link)
+        }
         try importDependentRows(rows, &report)
         for pair in setters where try standard(of: pair.key) != nil {
             try put(.policySetters, [.text(pair.key), .text(pair.value)])
@@ -44,7 +49,7 @@ extension ApplyContext {
             guard let memory = try visibleMemory(id: report.resolvedID(expiry.key))?.memory else { continue }
             if memory.expiresAt.hasSameBytes(as: expiry.value) { try recordExplicitExpiry(memory) }
         }
-        for link in extras.archivedLinks { try importLink(link, into: .archivedLinks, at: rows.at, report) }
+        for link in archivedLinks { try importLink(link, into: .archivedLinks, at: rows.at, report) }
         for link in extras.linkHistory { try importLink(link, into: .linkHistory, at: rows.at, report) }
         for subscription in extras.subscriptions { try importSubscription(subscription, &report) }
     }
@@ -76,6 +81,10 @@ extension ApplyContext {
         switch command.action {
         case .store(let store):
             namespaces = [try storedSpelling(store.namespace)]
+            if let id = requestOptions.variant?.correctedID {
+                requestOptions.variant = .correction(of: report.resolvedID(id))
+                memoryID = report.resolvedID(sent.status == PendingRow.approved ? sent.memoryID ?? id : id)
+            }
             if case .version = requestOptions.titleCondition, request.isVersionCurrent == true {
                 let holder = try memory(equivalentTo: namespaces[0], store.title)?.memory
                 requestOptions.titleCondition = .version(holder?.version ?? 0)
@@ -128,7 +137,7 @@ extension ApplyContext {
         var all = PolicyDecision.allow
         var target = Memory?.none
         if let id { target = try memory(id: id)?.memory }
-        if case .store(let store) = command.action {
+        if case .store(let store) = command.action, id == nil {
             target = try memory(equivalentTo: store.namespace, store.title)?.memory
         }
         if let target { all = try evaluate(changingPoliciesIn: target, by: callerName) }

@@ -131,9 +131,16 @@ extension ApplyContext {
         case .store(let store) where isReverting:
             return (try evaluate(recreating: store), store.namespace, nil)
         case .store(let store):
+            if let id = options.variant?.correctedID {
+                guard let old = try visibleMemory(id: id)?.memory else { return nil }
+                return (try evaluate(superseding: old), old.namespace, old)
+            }
             return (try evaluate(store, in: store.namespace, by: callerName), store.namespace, nil)
         case .delete(let delete):
             guard let memory = try visibleMemory(id: delete.id)?.memory else { return nil }
+            if options.variant?.archiveReason != nil {
+                return (try evaluate(bulkRemoving: memory, by: callerName), memory.namespace, memory)
+            }
             return (try evaluate(removing: memory, by: callerName), memory.namespace, memory)
         case .promote(let promote):
             guard let memory = try visibleMemory(id: promote.id)?.memory else { return nil }
@@ -149,9 +156,13 @@ extension ApplyContext {
     func perform(_ action: GovernedCommand.Action, caller: String) throws(StoreError) -> Outcome {
         switch action {
         case .store(let command):
+            if let id = options.variant?.correctedID { return try store(command, superseding: id) }
             return try isReverting ? recreate(command) : storeAndNotify(command, caller: caller)
         case .delete(let command):
-            return try delete(command)
+            guard let reason = options.variant?.archiveReason else { return try delete(command) }
+            guard let row = try memory(id: command.id) else { return .notFound }
+            try archive(row, reason: reason, at: Timestamp.text(nanoseconds: entryTime), as: .archived)
+            return .archived(ids: [command.id], missing: [])
         case .promote(let command):
             return try promote(command)
         case .update(let command):
@@ -159,7 +170,7 @@ extension ApplyContext {
         }
     }
 
-    private func queue(_ command: GovernedCommand, namespace: String, target: Memory?) throws(StoreError) -> Outcome {
+    func queue(_ command: GovernedCommand, namespace: String, target: Memory?) throws(StoreError) -> Outcome {
         // Nodes generate ids at random, so only a malicious proposer repeats one. That must not stop the cluster.
         let isTaken = try row("SELECT 1 FROM pending WHERE id = ?1", [.text(command.pendingID)]) { _ in true } ?? false
         if isTaken { return .idTaken(id: command.pendingID) }
@@ -177,6 +188,7 @@ extension ApplyContext {
         case .update(let update):
             payload = update.jsonObject
         }
+        options.variant?.add(to: &payload)
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
         if meta.has(.policyEnforcement) { options.write(to: &bytes) }

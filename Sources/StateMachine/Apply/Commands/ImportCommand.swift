@@ -61,6 +61,7 @@ extension ApplyContext {
     }
 
     private func importLink(_ link: ImportedLink, at: String, _ report: inout ImportReport) throws(StoreError) {
+        guard try allows(imported: link.key, into: .links, &report) else { return }
         var link = link
         link.key.sourceID = report.resolvedID(link.key.sourceID)
         link.key.targetID = report.resolvedID(link.key.targetID)

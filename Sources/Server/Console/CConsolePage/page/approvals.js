@@ -33,7 +33,7 @@ async function request(action, signal, decided) {
   const choice = (text, verb, kind) => button([text, h('span.unseen', {}, ` ${title}`)],
     () => decide(action, verb).then(decided, (error) => fill(said, problem(error))), kind);
   const voters = action.approvals.map((vote) => vote.agent_id);
-  const details = ['tier', 'priority', 'tags', 'expires_at', 'to_namespace', 'metadata']
+  const details = ['tier', 'priority', 'tags', 'expires_at', 'to_namespace', 'supersedes', 'archive_reason', 'metadata']
     .filter((key) => action.payload[key] !== undefined).map((key) => `${key}: ${JSON.stringify(action.payload[key])}`);
   return h('li.card', { 'data-id': action.id },
     h('p.meta', {}, badge(...kinds.get(action.action_type) ?? [action.action_type]),
