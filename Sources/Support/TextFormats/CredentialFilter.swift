@@ -1,7 +1,7 @@
 import Foundation
 
 /// Replaces text that looks like a credential. It goes by form alone, so it misses a password in plain prose.
-struct CredentialFilter {
+public struct CredentialFilter: Sendable {
     private static let mark = "[credential]"
     private static let names =
         "password|passwd|passphrase|pwd|[_-]pass|secret|token|credentials?|(?:api|access|private|account)[_ -]?key"
@@ -33,10 +33,11 @@ struct CredentialFilter {
 
     private let expressions: [NSRegularExpression]
 
-    init() throws { expressions = try Self.patterns.map { try NSRegularExpression(pattern: $0) } }
+    /// Compiles the patterns, which takes some milliseconds.
+    public init() throws { expressions = try Self.patterns.map { try NSRegularExpression(pattern: $0) } }
 
     /// Replaces the credentials in `text`, and returns their number.
-    func redact(_ text: inout String) -> Int {
+    public func redact(_ text: inout String) -> Int {
         var count = 0
         for expression in expressions {
             let range = NSRange(location: 0, length: text.utf16.count)
