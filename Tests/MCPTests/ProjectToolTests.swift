@@ -37,7 +37,7 @@ import Testing
     /// Returns the lines of a result without their ids and dates.
     private func texts(_ tool: String, _ json: String = "", in project: String = "web") async -> [String] {
         await call(tool, json, in: project).split(separator: "\n").map {
-            String($0.trimmingPrefix(/\w{8} [\d-]{10}\s/))
+            String($0.trimmingPrefix(/\w{8} [\d-]{10}\s(\(may be outdated: see \w+\)\s)?/))
         }
     }
 
@@ -144,7 +144,85 @@ import Testing
         await remember("We deploy on Tuesdays")
         await remember("Maria lives in Lisbon")
         await remember("我们每周二部署到生产环境")
-        expectSame(await call("recall", "'query':'\(query)'") != Self.nothing, isRelevant)
+        let answer = await call("recall", "'query':'\(query)'")
+        expectSame(answer != Self.nothing && !answer.contains("(weak match)"), isRelevant)
+    }
+
+    @Test func `a weak hit is shown with a mark, unless the caller sets a threshold`() async {
+        await remember("Maria lives in Lisbon")
+        expectSame(await texts("recall", "'query':'weather in Lisbon harbour'"), ["(weak match) Maria lives in Lisbon"])
+        expectSame(await call("recall", "'query':'weather in Lisbon harbour','min_score':0.33"), Self.nothing)
+    }
+
+    @Test func `remember names the related memories, and one more call replaces one without a duplicate`() async {
+        let old = Self.id(in: await call("remember", "'text':'Unit tests run with Jest','pin':true"))
+        await remember("Unit tests run with cargo", in: "engine")
+        let text = "'text':'Unit tests run with Vitest'"
+        let answer = await call("remember", text)
+        #expect(answer.contains("replaces") && answer.contains("\n\(old) ") && !answer.contains("cargo"))
+        #expect(await call("remember", "\(text),'replaces':'\(old)'", in: "engine").hasPrefix("failed"))
+        expectSame(Self.id(in: await call("remember", "\(text),'replaces':'\(old)'")), Self.id(in: answer))
+        await remember("Lunch is at noon")
+        expectSame(await texts("list"), ["Unit tests run with Vitest", "Lunch is at noon"])
+        #expect(await !call("remember", text).contains("Jest"))
+    }
+
+    @Test func `remembering a text again renews its date, and can pin it`() async {
+        let (main, trunk) = ("Default branch is main", "Default branch is trunk")
+        for text in [main, trunk, main] { await remember(text) }
+        expectSame(await texts("list"), [main, trunk])
+        expectSame(await texts("recall", "'query':'default branch'"), [main, trunk])
+        await call("remember", "'text':'\(trunk)','pin':true")
+        for text in [trunk, main] { await remember(text) }
+        expectSame(await texts("list"), [trunk, main])
+    }
+
+    @Test func `case and final punctuation make no second memory, and a correction names close copies`() async {
+        let id = await remember("We deploy on Tuesdays")
+        for text in ["We deploy on Tuesdays.", "we deploy on TUESDAYS!"] { expectSame(await remember(text), id) }
+        expectSame(await remember("Релиз во вторник."), await remember("релиз во вторник"))
+        #expect(await remember("Run git add .") != remember("Run git add"))
+        let copy = await remember("On Tuesdays we deploy")
+        #expect(await call("correct", "'id':'\(id)','text':'We deploy on Fridays'").contains("\n\(copy) "))
+        await call("correct", "'id':'\(await remember("Set debug"))','text':'Set DEBUG'")
+        expectSame(await texts("list").first, "Set DEBUG")
+    }
+
+    @Test func `a mined note keeps its date, and a correction may not drop most of it`() async {
+        let rules = "We deploy on Tuesdays. Never drop the audit table. Ada reviews migrations."
+        let note = """
+            {'id':'the-rules','title':'Rules','content':'\(rules)','namespace':'web','tier':'long','tags':[],
+            'priority':5,'confidence':1,'source':'import','access_count':0,'metadata':{'mined_from':'markdown'},
+            'created_at':'2023-04-05T00:00:00Z','updated_at':'2025-01-01T00:00:00Z'}
+            """
+        await node.expect(200, "POST import", "{'memories':[\(note)]}", by: "root")
+        #expect(await call("recall", "'query':'audit table'").hasPrefix("the-rules 2023-04-05 "))
+        let change = "'text':'We deploy on Thursdays'"
+        #expect(await call("correct", "'id':'the-rules',\(change)").hasPrefix("failed: this would drop most"))
+        #expect(await call("correct", "'id':'\(await remember(rules))',\(change)").contains("said much more"))
+    }
+
+    @Test func `a question that is only a time lists that time, or points to list`() async {
+        for text in ["Work starts at nine", "Fixed the cart total"] {
+            await remember(text)
+            node.clock.advance(seconds: 86_400)
+        }
+        expectSame(await texts("recall", "'query':'what did I work on yesterday?'"), ["Fixed the cart total"])
+        #expect(await call("recall", "'query':'where did we leave off'").contains("call list"))
+    }
+
+    @Test func `recall falls back to the conversations of the project, and names matching notes`() async {
+        await remember("Staging listens on port 6543", in: "web/conversations")
+        await remember("The staging port is 7000", in: "notes")
+        let answer = await call("recall", "'query':'staging port'")
+        #expect(answer.contains("6543") && answer.contains("namespace notes") && !answer.contains("is 7000"))
+        await node.grant("web", "write:web")
+        expectSame(await call("recall", "'query':'staging port'", by: "web"), Self.nothing)
+    }
+
+    @Test func `remember warns of a credential`() async {
+        #expect(await call("remember", "'text':'Use postgres://ann:s3cr3tw0rd@db/shop'").contains("mneme erase"))
+        #expect(await !call("remember", "'text':'The password is in the vault'").contains("mneme erase"))
     }
 
     @Test func `min_score replaces the usual threshold of relevance`() async {

@@ -35,6 +35,7 @@ public struct HookContext: Sendable {
         let arguments: JSONValue = [
             "budget_tokens": .count(Self.promptBudgetTokens), "limit": .count(Self.promptMemoriesMax),
             "query": .string(String(start) + (end.startIndex == rest.startIndex ? "" : " ") + end), "rerank": false,
+            "min_score": 0.33,
         ]
         return try await text(of: "recall", arguments, "that may be relevant")
     }

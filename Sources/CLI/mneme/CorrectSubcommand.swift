@@ -32,6 +32,9 @@ struct CorrectSubcommand: AsyncParsableCommand {
             print(client.json ? action.document.text : "queued for approval: pending_id=\(action.pendingID)")
         case .corrected(let memory):
             print(client.json ? memory.fields.text : "corrected: \(memory.id) (ns=\(memory.namespace))")
+            guard !client.json else { return }
+            RecalledText.printNotes(
+                WriteNotes(memory.fields), advice: "these resemble the old text, and are still current:")
         }
     }
 }

@@ -89,6 +89,9 @@ struct RecallCommand: AsyncParsableCommand {
     @Flag(name: .long, help: "Do not count this recall as an access.") var noTouch = false
     @Flag(inversion: .prefixedNo, help: "Rerank the best candidates. (default: the node's setting)")
     var rerank: Bool?
+    @Flag(
+        inversion: .prefixedNo, help: "Add later facts that may replace a result. (default: with the default ranking)")
+    var laterFacts: Bool?
     @OptionGroup var metadata: FilterArgument
     @OptionGroup var fleet: PartialArgument
     @OptionGroup var read: ReadArguments
@@ -104,6 +107,7 @@ struct RecallCommand: AsyncParsableCommand {
             ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
             quotes: snippet)
         manner.minScore = minScore
+        manner.addsLaterFacts = laterFacts ?? (ranking ?? "default" == "default")
         manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
         let page = try await client.memoryClient().recall(
             context, filter, budgetTokens: budgetTokens, manner: manner, consistency: read.consistency)
@@ -113,7 +117,11 @@ struct RecallCommand: AsyncParsableCommand {
             return
         }
         let mode = page.document["mode"]?.stringValue ?? "keyword"
-        MemoryOutput.recalled(page.memories, context: context, mode: mode, barShowsScore: true)
+        if MemoryText.current.usesColor, !explain, !page.memories.isEmpty {
+            Console.write(page.memories.map { RecalledText.line($0) + "\n" }.joined())
+        } else {
+            MemoryOutput.recalled(page.memories, context: context, mode: mode, barShowsScore: true)
+        }
         page.printHint()
     }
 }

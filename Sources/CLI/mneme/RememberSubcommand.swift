@@ -41,15 +41,21 @@ struct RememberSubcommand: AsyncParsableCommand {
         let content = try Input.content(words.joined())
         let namespace = namespace ?? CallerIdentity.projectNamespace()
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-        switch try await cluster.remember(
+        let (result, notes) = try await cluster.rememberWithNotes(
             content: content, namespace: namespace, source: "cli", idempotencyKey: idempotencyKey)
-        {
+        switch result {
         case .queued(let action):
             let text = "queued for approval: pending_id=\(action.pendingID) ns=\(namespace)"
             print(client.json ? action.document.text : text)
         case .remembered(let id, let isNew):
-            let document: JSONValue = ["created": .bool(isNew), "id": .string(id), "namespace": .string(namespace)]
-            print(client.json ? document.text : "\(isNew ? "" : "already ")remembered: \(id) (ns=\(namespace))")
+            let document: JSONValue = [
+                "created": .bool(isNew), "id": .string(id), "namespace": .string(namespace),
+                "related": .array(notes.related.map { .object($0.fields) }),
+            ]
+            if client.json { return print(document.adding("warning", notes.warning.map(JSONValue.string)).text) }
+            print("\(isNew ? "" : "already ")remembered: \(id) (ns=\(namespace))")
+            RecalledText.printNotes(
+                notes, advice: "related; if one is now outdated, run: mneme correct ID 'the same text'")
         }
     }
 }

@@ -78,6 +78,8 @@ public struct RecallManner: Hashable, Sendable {
     public var utcOffsetMinutes: Int?
     /// The lowest `MemoryRecord.relevance` of a result, from 0 to 1. 0.33 suits the default model.
     public var minScore: Double?
+    /// Whether a short remembered fact comes with the later ones that may have replaced it.
+    public var addsLaterFacts = false
     public init(
         ranking: String? = nil, explains: Bool = false, touches: Bool = true, reachesSubtree: Bool = false,
         reranks: Bool? = nil, quotes: Bool = false
@@ -96,6 +98,7 @@ public struct RecallManner: Hashable, Sendable {
         if !touches { query.add("touch", "false") }
         query.add("utc_offset_minutes", utcOffsetMinutes)
         query.add("min_score", minScore?.description)
+        if addsLaterFacts { query.add("later_facts", "true") }
         if quotes { query.add("snippet", "true") }
         if let reranks { query.add("rerank", reranks ? "true" : "false") }
     }

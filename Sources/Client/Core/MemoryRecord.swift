@@ -37,6 +37,8 @@ public struct MemoryRecord: Hashable, Sendable {
     public var snippet: String? { fields["snippet"]?.stringValue }
     /// The id of the current memory. Only recall results that are superseded have one.
     public var supersededBy: String? { fields["superseded_by"]?.stringValue }
+    /// The id of a later fact that may have replaced this one. See `RecallManner.addsLaterFacts`.
+    public var followedBy: String? { fields["followed_by"]?.stringValue }
 
     private func text(_ key: String) -> String { fields[key]?.stringValue ?? "" }
 }

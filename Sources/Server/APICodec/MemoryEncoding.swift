@@ -39,6 +39,10 @@ extension JSONWriter {
             key("explain")
             value(explain)
         }
+        if let later = hit?.followedBy {
+            key("followed_by")
+            string(later)
+        }
         key("id")
         string(memory.id)
         if let lastAccessedAt = memory.lastAccessedAt {

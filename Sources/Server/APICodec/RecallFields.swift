@@ -28,6 +28,7 @@ extension RecallQuery {
         tier = try fields.tier("tier")
         filter = try fields.filter()
         wantsPassages = try fields.bool("snippet") ?? false
+        wantsLaterFacts = try fields.bool("later_facts")
         utcOffsetMinutes = try fields.integer("utc_offset_minutes") ?? 0
         mayUseSharedIndex = try fields.bool("all_shards") != true
         if isInFleet { writtenShards = try Self.shards(after: fields.text("after")) }

@@ -100,6 +100,14 @@ public struct Caller: Sendable {
             .denied("permission denied: this request needs \(access.names.joined(separator: " and "))\(scope)"))
     }
 
+    /// A caller that skips the read barrier, for follow-up reads in one call. A node's state only moves forward, so
+    /// they are at least as fresh as the first read.
+    public var afterBarrier: Caller {
+        var caller = self
+        caller.consistency = .stale(ageMillisecondsMax: nil)
+        return caller
+    }
+
     /// A copy without the idempotency key, so that later commands of a request are not mistaken for retries of its
     /// first.
     var withoutIdempotency: Caller {

@@ -44,7 +44,7 @@ extension Memory {
 
 extension String {
     /// A cheap pre-check that avoids parsing most metadata.
-    fileprivate var mayHoldSignature: Bool {
+    var mayHoldSignature: Bool {
         utf8.count > 2 * Ed25519.signatureBytes && withCString { strstr($0, MemorySignature.metadataKey) != nil }
     }
 }

@@ -23,6 +23,12 @@ extension Memory {
     /// The parsed metadata, or an empty object if the metadata is not a JSON object.
     public var metadataObject: JSONObject { Memory.object(metadata).objectValue ?? JSONObject() }
 
+    /// Whether `mine` imported the text from a note or a conversation.
+    public var isMined: Bool { metadataObject["mined_from"] != nil }
+
+    /// When the text was last stated. For a mined text, that is its own date and not that of the import.
+    public var statedAt: String { isMined ? createdAt : updatedAt }
+
     private static func object(_ text: String) -> JSONValue {
         do {
             let value = try JSONValue.parse(text)

@@ -27,6 +27,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
+        case wantsLaterFacts
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -72,6 +73,9 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var late = LateVectors()
     /// Whether to return the best passage of each hit that is a long memory.
     public var wantsPassages = false
+    /// Whether a remembered fact comes with the later ones that may have replaced it. It is optional because shards of
+    /// earlier releases do not send it.
+    public var wantsLaterFacts: Bool?
     /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
     public var mayUseSharedIndex = true
     /// The shards of a fleet whose latest writes the recall must see, although the shared index may lack them.
@@ -108,7 +112,7 @@ public struct RecallHit: Hashable, Sendable, Codable {
         /// The bonus for matching the time that the query asks about, or nil if the query mentions no time.
         public var time: Double?
         /// Whether the query asks about a period, and the memory fits it fully.
-        var isFromPeriod = false
+        public internal(set) var isFromPeriod = false
         /// The contribution of priority, access count, confidence, tier and age. Only `compat` uses it.
         public var standing: Double = 0
         /// The multiplier for the distance between the memory's namespace and the queried namespace.
@@ -122,7 +126,17 @@ public struct RecallHit: Hashable, Sendable, Codable {
         public var sum: Double { words + meaning + neighbours + (time ?? 0) + standing }
         public init() {}
     }
+    /// A fact that was remembered after a hit, and resembles it.
+    struct LaterFact: Hashable, Sendable, Codable {
+        var memory: Memory
+        /// Whether it probably replaces the hit, and so goes before it.
+        var leads: Bool
+    }
     public var memory: Memory
+    /// These become hits when the order is final. Those that lead come first.
+    var laterFacts: [LaterFact]?
+    /// The id of a later fact that may have replaced this one. Set only for `wantsLaterFacts`.
+    public var followedBy: String?
     /// The id of the hit that was created directly before this one in its namespace. Set only for `wantsSequence`.
     public var follows: String?
     /// The id of the current memory, if this one is superseded.

@@ -47,7 +47,9 @@ extension RecallResult {
     /// - Parameter ranked: The matches, best first.
     public init(selecting ranked: [RecallHit], successors: [String: RecallHit], for query: RecallQuery) {
         self.init(hits: [], tokensUsed: 0)
-        for var hit in Self.placing(successors, in: ranked).prefix(Int(StoreReader.limit(query.limit))) {
+        var placed = Self.placing(successors, in: ranked)
+        if !query.isForReranking { placed = Self.placingLaterFacts(in: placed) }
+        for var hit in placed.prefix(Int(StoreReader.limit(query.limit))) {
             var cost = hit.tokens
             if let budget = query.budgetTokens, query.ranking != .compat {
                 if query.isForTable {

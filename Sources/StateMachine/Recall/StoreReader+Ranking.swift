@@ -88,6 +88,7 @@ extension StoreReader {
             }
         hits = StoreReader.boosted(hits, for: query)
         var successors = query.ranking == .compat ? [:] : try markSuperseded(&hits, query, now: now)
+        if query.wantsLaterFacts == true { try addLaterFacts(to: &hits, &successors, query, view, now: now) }
         if query.wantsPassages {
             let superseded = successors.keys.sorted()
             hits += superseded.compactMap { successors[$0] }

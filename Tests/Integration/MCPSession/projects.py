@@ -91,8 +91,8 @@ async def read(user: User) -> None:
     async with user.agent("shop/src") as shop, user.agent("", CLAUDE_PROJECT_DIR=f"{user.home}/engine") as engine:
         answer = await call(shop, "recall", query=question)
         assert texts(answer) == ["Since June, everything ships on Thursdays"], answer
-        answer = await call(shop, "recall", query="which food makes me sick")
-        assert texts(answer) == ["(global) I am allergic to peanuts"], answer
+        answer = await call(shop, "recall", query="what food must I avoid")
+        assert texts(answer) == ["(global) (weak match) I am allergic to peanuts"], answer
         assert await call(shop, "recall", query="write a poem about autumn") == NOTHING
 
         answer = await call(engine, "recall", query=question)

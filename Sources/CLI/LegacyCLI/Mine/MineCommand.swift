@@ -97,6 +97,11 @@ struct MineSummary {
                     + "(skipped: \(skippedCount), errors: \(errors))", "Namespace: \(namespace), Tier: \(tier)",
             ]
             details.insert("Memories: \(created) new, \(updated) updated, \(unchanged) unchanged", at: 0)
+            if !isLegacy, call["namespace"] == nil {
+                details.append(
+                    "Agents recall from their project and from global. To put these texts there, "
+                        + "add --namespace with the project's name, or global.")
+            }
         }
         guard !call.wantsJSON else { return call.print(block: call.flag("dry-run") ? json.pretty : json.text) }
         // Scripts read the standard output of `ai-memory`.

@@ -210,7 +210,7 @@ final class Miner {
             return old
         }
         let store = try await connected().store
-        guard let memory = try await store.find(old.id)?["memory"],
+        guard let found = try await store.find(old.id), let memory = found["memory"],
             !isChanged || !MinedNamespace.Stored(memory).isEdited
         else { return nil }
         let merged = (metadata.objectValue?.members ?? []).reduce(memory["metadata"] ?? [:]) {
@@ -220,6 +220,11 @@ final class Miner {
             "content": isChanged ? .string(part.text) : nil, "tier": isRaised ? .string(tier) : nil, "metadata": merged,
         ])
         do {
+            // A correction of the earlier text would hide the new one. This comes first, so that a rerun repeats it.
+            for link in isChanged ? found.rows("links") : []
+            where link["relation"] == "supersedes" && link.string("target_id") == old.id {
+                try await store.send("DELETE", "/api/v1/links", link.keeping("source_id", "target_id", "relation"))
+            }
             let updated = try await store.update(old.id, fields)
             summary.updated += 1
             return MinedNamespace.Stored(updated)

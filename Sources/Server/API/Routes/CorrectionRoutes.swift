@@ -9,7 +9,7 @@ enum CorrectionRoutes {
         Route(
             "POST", "/api/v2/memories/{id}/correct", .write, correct, id: "correctMemory", tag: .memories,
             summary: "Store a memory that supersedes this one", body: Shapes.correction,
-            responses: [201: .memory, 202: Shape.queuedAction], traits: [.versioned])
+            responses: [201: Shapes.corrected, 202: Shape.queuedAction], traits: [.versioned])
     ]
 
     private static func correct(_ call: RouteCall) async throws -> APIResponse {
@@ -26,7 +26,10 @@ enum CorrectionRoutes {
         input.signature = try MemorySignature.parse(fields.value("signature"))
         let result = try await call.operations.correct(id: call.parameter, input, call.claimant(fields))
         switch result.value {
-        case .done(let memory): return result.response(201, .object(memory.jsonObject)).tagged(version: memory.version)
+        case .done(let done):
+            let body = JSONValue.object(done.memory.jsonObject).adding("warning", done.warning.map(JSONValue.string))
+                .adding("related", done.copies.isEmpty ? nil : .array(done.copies.map { .object($0.jsonObject) }))
+            return result.response(201, body).tagged(version: done.memory.version)
         case .waitsForApproval(let pendingID, let id):
             return result.response(202, MemoryRoutes.pendingJSON(.store, pendingID, id))
         }
@@ -34,6 +37,11 @@ enum CorrectionRoutes {
 }
 
 private enum Shapes {
+    static let corrected = Shape.memory.adding([
+        "related?": Shape.list(.memory).described("Close copies of the corrected memory that are still current."),
+        "warning?": .text.described("The text looks like a credential, or drops most of the old text."),
+    ]).named("Corrected")
+
     static let correction = Shape.object([
         "content": .text, "title?": .text.described("The default is the beginning of the content."), "tier?": .tier,
         "tags?": .texts, "priority?": .priority, "source?": .choice(Validation.sources), "metadata?": .anyObject,

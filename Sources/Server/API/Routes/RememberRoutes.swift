@@ -16,14 +16,21 @@ enum RememberRoutes {
     private static func remember(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["content", "namespace", "source", "agent_id"], needsBody: true)
         let namespace = try fields.optionalText("namespace") ?? "global"
+        let (text, caller) = try (fields.requiredText("content"), call.claimant(fields))
         let result = try await call.operations.remember(
-            fields.requiredText("content"), in: namespace, source: fields.optionalText("source") ?? "api",
-            call.claimant(fields))
+            text, in: namespace, source: fields.optionalText("source") ?? "api", caller)
         switch result.value {
         case .done(let memory):
+            let related = await call.operations.related(to: text, storedAs: memory.id, in: namespace, caller)
+            let body: JSONValue = [
+                "created": .bool(memory.isNew), "id": .string(memory.id), "namespace": .string(namespace),
+                "related": .array(related.map { .object($0.jsonObject) }),
+            ]
+            let hint = "if this replaces a related memory, send the same content to POST /api/v2/memories/{id}/correct"
             return result.response(
                 memory.isNew ? 201 : 200,
-                ["created": .bool(memory.isNew), "id": .string(memory.id), "namespace": .string(namespace)])
+                body.adding("hint", related.isEmpty ? nil : .string(hint))
+                    .adding("warning", TextWarnings.credential(in: text, id: memory.id).map(JSONValue.string)))
         case .waitsForApproval(let pendingID, let id):
             return result.response(202, MemoryRoutes.pendingJSON(id == nil ? .store : .promote, pendingID, id))
         }
@@ -31,6 +38,10 @@ enum RememberRoutes {
 }
 
 private enum Shapes {
-    static let remembered = Shape.object(["created": .flag, "id": .text, "namespace": .text]).named(
-        "Remembered")
+    static let remembered = Shape.object([
+        "created": .flag, "id": .text, "namespace": .text,
+        "related": Shape.list(.memory).described("Up to three similar current memories, which the text may replace."),
+        "hint?": .text.described("How to replace a related memory."),
+        "warning?": .text.described("The text looks like a credential."),
+    ]).named("Remembered")
 }

@@ -145,13 +145,3 @@ extension Resource {
         }
     }
 }
-
-extension Caller {
-    /// A caller that skips the read barrier, for follow-up reads in one call. A node's state only moves forward, so
-    /// they are at least as fresh as the first read.
-    var afterBarrier: Caller {
-        var caller = self
-        caller.consistency = .stale(ageMillisecondsMax: nil)
-        return caller
-    }
-}

@@ -22,7 +22,8 @@ struct MemoryLines {
         var remaining = budgetTokens * Self.bytesPerToken - Self.footerBytes
         for hit in hits {
             let heading = Self.heading(hit.memory, project: project) + " "
-            let space = remaining - Self.headingWeight * heading.utf8.count
+            let marks = Self.marks(of: hit)
+            let space = remaining - Self.headingWeight * heading.utf8.count - marks.utf8.count
             let share = lines.count == hits.count - 1 ? space : min(space, max(space / 2, Self.shortBytesMax))
             var text = Self.indented(Self.text(of: hit.memory, hit.memory.content))
             if text.utf8.count > share {
@@ -30,7 +31,7 @@ struct MemoryLines {
                 text = Self.indented(Self.text(of: hit.memory, hit.snippet))
                 text = text.cut(toBytes: share - Self.cutMark.utf8.count) + Self.cutMark
             }
-            lines.append(heading + text)
+            lines.append(heading + marks + text)
             remaining = space - text.utf8.count
         }
     }
@@ -38,7 +39,11 @@ struct MemoryLines {
     /// Returns the id and the date of a memory, and its namespace unless that is `project`.
     static func heading(_ memory: Memory, project: String?) -> String {
         let place = memory.namespace == project ? "" : " (\(memory.namespace))"
-        return "\(shortID(memory.id)) \(memory.updatedAt.prefix(10))\(place)".escapedLine
+        return "\(shortID(memory.id)) \(memory.statedAt.prefix(10))\(place)".escapedLine
+    }
+
+    private static func marks(of hit: RecallHit) -> String {
+        (hit.isWeak ? "(weak match) " : "") + (hit.followedBy.map { "(may be outdated: see \(shortID($0))) " } ?? "")
     }
 
     /// Shortens only generated ids, because imported ones often begin alike.

@@ -15,6 +15,7 @@ enum ProjectTools {
     private static let limitMax = 50
     private static let budgets = 100...20_000
     private static let budgetDefault = 1_000
+    private static let relatedBudget = 400
 
     private static let idArgument = Property.text("id", "From recall or list.").required
     private static let namespaceArgument = Property.text("namespace", "Only to read another project.")
@@ -30,12 +31,16 @@ enum ProjectTools {
         [
             .text("text", "One statement that makes sense on its own.").required,
             .text("namespace", "Omit for this project; global for what holds in all projects."),
+            .text("replaces", "Id of a memory that this makes outdated."),
+            .optionalFlag("pin", "Give it at the start of every conversation."),
         ]
     ) { call in
         let project = try namespace(of: call)
-        switch try await call.operations.remember(call.requiredText("text"), in: project, source: "claude", call.caller)
-            .value
-        {
+        let (text, pins) = (try call.requiredText("text"), call.flag("pin"))
+        if call.name("replaces")?.isEmpty == false {
+            return try await replace(memoryID(of: call, "replaces"), in: project, pins: pins, call)
+        }
+        switch try await call.operations.remember(text, in: project, source: "claude", pins: pins, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let memory):
             let verb = memory.isNew ? "Remembered" : "Already remembered"
@@ -44,7 +49,11 @@ enum ProjectTools {
             let own = call.project ?? "global"
             let isSeen = project == "global" || (own + "/").hasPrefix(project + "/")
             let warning = "Recall in this project (\(own)) will not find it. To keep it here, omit namespace."
-            return joined([answer], isSeen ? nil : warning)
+            let related = await call.operations.related(to: text, storedAs: memory.id, in: project, call.caller)
+            let advice =
+                "Related memories. If one is now outdated, call remember with the same text and replaces: its id."
+            let warnings = [isSeen ? nil : warning, TextWarnings.credential(in: text, id: memory.id)].compactMap { $0 }
+            return joined([answer] + warnings + lines(advice, related, in: project), nil)
         }
     }
 
@@ -60,18 +69,23 @@ enum ProjectTools {
         if text.isEmpty { throw CallFailure("query is empty; give a question, or call list") }
         // Each hit can be followed by the memory that it supersedes, which is not shown.
         var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
-        (query.reach, query.wantsPassages) = (.project, true)
-        query.minScore = call.number(Property.minScore.name) ?? RecallQuery.usualMinScore
+        (query.reach, query.wantsPassages, query.wantsLaterFacts) = (.project, true, true)
+        let minScore = call.number(Property.minScore.name)
+        query.minScore = minScore ?? ProjectRecall.weakRelevanceMin
         query.utcOffsetMinutes = call.utcOffsetMinutes
         query.filter = try call.filter()
         if call.featureTier == .keyword { query.ranking = .keyword }
         let found = try await call.operations.recall(
             query, touches: true, reranks: call.arguments["rerank"]?.boolValue, call.caller
         ).value
-        let hits = Array(found.hits.filter { $0.supersededBy == nil }.prefix(limit))
+        let current = found.hits.filter { $0.supersededBy == nil }
+        // A caller with a threshold of its own, such as a hook, gets nothing else.
+        let chosen = minScore == nil ? await ProjectRecall(current, of: query, in: project, call) : nil
+        let (hits, advice) = (Array((chosen?.hits ?? current).prefix(limit)), chosen?.advice ?? [])
         let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
-        if lines.isEmpty { return joined([nothingRelevant], call.operations.hint(for: query, found)) }
-        return joined(lines, lines.count < hits.count ? "\(hits.count - lines.count) more; raise budget_tokens." : nil)
+        if lines.isEmpty { return joined([nothingRelevant] + advice, call.operations.hint(for: query, found)) }
+        let missing = hits.count - lines.count
+        return joined(lines + advice, missing > 0 ? "\(missing) more; raise budget_tokens." : nil)
     }
 
     private static let list = Tool(
@@ -102,12 +116,41 @@ enum ProjectTools {
         "correct", .adds, "Replace a wrong or outdated memory. Recall then returns the new text; the old one is kept.",
         [idArgument, .text("text", "The complete new statement.").required]
     ) { call in
+        try await replace(memoryID(of: call), call)
+    }
+
+    /// - Parameter namespace: Where the new text must go, so that one project's fact does not become a global one.
+    private static func replace(
+        _ id: String, in namespace: String? = nil, pins: Bool = false, _ call: ToolCall
+    ) async throws -> JSONValue {
         var correction = CorrectionInput(content: MemoryOperations.withoutBlankEnds(try call.requiredText("text")))
         (correction.tier, correction.source) = (.long, "claude")
-        switch try await call.operations.correct(id: memoryID(of: call), correction, call.caller).value {
-        case .waitsForApproval(let id, _): return waiting(for: id)
-        case .done(let memory): return .string("Corrected as \(MemoryLines.shortID(memory.id)) in \(memory.namespace).")
+        if pins { correction.priority = RememberCommand.pinnedPriority }
+        if let old = try await find(id, call)?.memory {
+            if let namespace, namespace != old.namespace {
+                throw CallFailure(
+                    "\(id) is in \(old.namespace), not in \(namespace); to replace it there, give that namespace")
+            }
+            if old.isMined, TextWarnings.dropsMost(of: old.content, for: correction.content) {
+                throw CallFailure(
+                    "this would drop most of an imported text; get \(id) and send all of it with your change, "
+                        + "or remember the new fact without replacing it")
+            }
         }
+        switch try await call.operations.correct(id: id, correction, call.caller).value {
+        case .waitsForApproval(let id, _): return waiting(for: id)
+        case .done(let done):
+            let answer = "Corrected as \(MemoryLines.shortID(done.memory.id)) in \(done.memory.namespace)."
+            let advice = "These resemble the old text and are still current. If one is outdated too, correct it alike."
+            return joined(
+                [answer] + lines(advice, done.copies, in: done.memory.namespace), done.warning.map { "Warning: " + $0 })
+        }
+    }
+
+    /// Returns the lines of the memories after a heading, or none if there are no memories.
+    private static func lines(_ heading: String, _ memories: [Memory], in project: String) -> [String] {
+        let hits = memories.map { RecallHit(memory: $0, score: 0) }
+        return hits.isEmpty ? [] : [heading] + MemoryLines(hits, project: project, budgetTokens: relatedBudget).lines
     }
 
     private static let forget = Tool(
@@ -152,8 +195,8 @@ enum ProjectTools {
 
     /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an
     /// arbitrary memory.
-    private static func memoryID(of call: ToolCall) async throws -> String {
-        let id = try call.requiredName("id")
+    private static func memoryID(of call: ToolCall, _ argument: String = "id") async throws -> String {
+        let id = try call.requiredName(argument)
         if id.count >= MemoryLines.shortIDLength { return id }
         guard try await find(id, call)?.memory.id == id else {
             throw CallFailure("memory not found; give the whole id that recall or list shows")

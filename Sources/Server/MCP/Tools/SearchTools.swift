@@ -22,6 +22,7 @@ enum SearchTools {
             .flag("explain", "Return JSON with each score's components.").advanced,
             .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").advanced,
             .minScore.advanced,
+            .flag("later_facts", "Add later facts that may replace a hit.").advanced,
             .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree, .filter.advanced,
         ]
     ) { call in
@@ -43,6 +44,7 @@ enum SearchTools {
                 .adding("relevance", $0.parts.relevance.map(JSONValue.double))
                 .adding("snippet", call.flag("snippet") ? .string($0.snippet) : nil)
                 .adding("content_truncated", $0.isContentTruncated ? true : nil)
+                .adding("followed_by", $0.followedBy.map(JSONValue.string))
                 .adding("superseded_by", $0.supersededBy.map(JSONValue.string))
                 .adding("supersedes", $0.supersedes.map(JSONValue.string))
         }

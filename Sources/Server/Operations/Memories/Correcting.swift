@@ -46,18 +46,31 @@ public struct CorrectionInput: Sendable {
     }
 }
 
+/// A stored correction, and what its writer should know.
+public struct Correction: Sendable {
+    public var memory: Memory
+    /// The memories that say nearly the same as the corrected one, and are still current.
+    public var copies: [Memory]
+    public var warning: String?
+}
+
 extension MemoryOperations {
     /// Stores a memory that supersedes another, or queues it for approval. A title that is in use gets
     /// the new id as a suffix.
     /// - Parameter id: The id, or a unique prefix, of a memory that is not superseded yet.
     public func correct(
         id: String, _ correction: CorrectionInput, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Governed<Memory>> {
+    ) async throws(OperationError) -> Stamped<Governed<Correction>> {
         try check(Validation.id(id) ?? Validation.content(correction.content))
         try caller.authorize(.write)
         try await requireHolder(of: .memory(id), caller)
         try await requireLevel(FeatureLevel.history, for: "correct", caller)
         let old = try Self.single(try await lookup(id, caller), id)
+        var correction = correction
+        if correction.title == nil, correction.signature == nil {
+            correction.content = try await storedSpelling(
+                of: correction.content, in: old.namespace, except: old.id, caller.afterBarrier)
+        }
         let (input, now) = (correction.creation(correcting: old), try await synchronizedNow())
         try check(input.validationError(at: now))
         if input.signature != nil { try await requireSignatures(caller) }
@@ -72,6 +85,14 @@ extension MemoryOperations {
         let committed = try await submit(
             .correct(CorrectCommand(id: old.id, store: store, caller: agentID)), caller, at: now)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
-        return committed.with(.done(memory))
+        var warnings = [TextWarnings.credential(in: memory.content, id: memory.id)].compactMap { $0 }
+        if TextWarnings.dropsMost(of: old.content, for: memory.content) {
+            warnings.append(
+                "The old text said much more, and all of it now counts as outdated. "
+                    + "Get \(old.id), and remember what is still true.")
+        }
+        let copies = await copies(of: old, correctedBy: memory.id, caller)
+        return committed.with(
+            .done(Correction(memory: memory, copies: copies, warning: warnings.joined(separator: " ").nonEmpty)))
     }
 }

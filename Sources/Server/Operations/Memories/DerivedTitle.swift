@@ -28,11 +28,16 @@ public struct DerivedTitle: Sendable {
 
     /// Whether a memory's title was derived from its content, or from an earlier version of its content.
     public static func isTitle(of memory: Memory) -> Bool {
-        if DerivedTitle(of: memory.content).matches(memory.title) { return true }
-        guard let hash = memory.metadataObject[metadataKey]?.stringValue else { return false }
-        let unnumbered = memory.title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
+        isTitle(memory.title, of: memory.content, metadata: memory.metadataObject)
+    }
+
+    /// Like `isTitle(of:)`, for the fields of a response.
+    public static func isTitle(_ title: String, of content: String, metadata: JSONObject) -> Bool {
+        if DerivedTitle(of: content).matches(title) { return true }
+        guard let hash = metadata[metadataKey]?.stringValue else { return false }
+        let unnumbered = title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
         return unnumbered.hasSuffix(" #" + hash)
-            || [memory.title, unnumbered].contains { DerivedTitle(of: $0).hash == hash }
+            || [title, unnumbered].contains { DerivedTitle(of: $0).hash == hash }
     }
 
     /// Gives a new memory the title of its content, and records that in its metadata.

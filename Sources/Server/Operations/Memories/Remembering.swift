@@ -5,8 +5,9 @@ extension MemoryOperations {
     private static let currentOffsetMax = 10_000
 
     /// Stores a text without an expiry. It replaces no other text, and the same text again gives the same memory.
+    /// - Parameter pins: Whether the memory gets the highest priority, so that lists begin with it.
     public func remember(
-        _ text: String, in namespace: String, source: String, _ caller: Caller
+        _ text: String, in namespace: String, source: String, pins: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<(id: String, isNew: Bool)>> {
         var input = CreateInput()
         input.content = Self.withoutBlankEnds(text)
@@ -14,6 +15,11 @@ extension MemoryOperations {
         try caller.authorize(.write)
         try requireWriter(of: [namespace], caller)
         try await requireLevel(FeatureLevel.history, for: "remember", caller)
+        if pins {
+            try await requireLevel(FeatureLevel.historyFixes, for: "pin", caller)
+            input.priority = RememberCommand.pinnedPriority
+        }
+        input.content = try await storedSpelling(of: input.content, in: namespace, caller)
         DerivedTitle.assign(to: &input)
         (input.namespace, input.source, input.tier) = (namespace, source, .long)
         let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))

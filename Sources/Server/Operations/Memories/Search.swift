@@ -91,6 +91,9 @@ extension MemoryOperations {
             }
             if requested.ranking == .compat { throw .invalid("min_score cannot be combined with ranking=compat") }
         }
+        if requested.wantsLaterFacts == true, requested.ranking == .compat {
+            throw .invalid("later_facts cannot be combined with ranking=compat")
+        }
         guard Self.utcOffsetsMinutes.contains(requested.utcOffsetMinutes) else {
             let (first, last) = (Self.utcOffsetsMinutes.lowerBound, Self.utcOffsetsMinutes.upperBound)
             throw .invalid("utc_offset_minutes must be \(first) to \(last), such as -480 for 8 hours behind UTC")

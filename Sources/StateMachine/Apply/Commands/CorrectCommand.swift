@@ -1,3 +1,5 @@
+import JSON
+
 /// Stores a new memory next to an existing one, and links it as that memory's successor. Both happen or neither.
 ///
 /// The correction displaces the memory in recall, so policies treat it as an edit of that memory.
@@ -73,11 +75,47 @@ extension ApplyContext {
     }
 
     func store(_ correction: StoreCommand, superseding id: String) throws(StoreError) -> Outcome {
-        let outcome = try storeAndNotify(correction, caller: callerName)
+        let outcome =
+            if let merged = try merge(correction, superseding: id) { merged } else {
+                try storeAndNotify(correction, caller: callerName)
+            }
         guard case .stored(let newID, _, _) = outcome else { return outcome }
         let key = LinkKey(sourceID: newID, targetID: id, relation: SuccessorChains.relation)
         _ = try link(LinkCommand(key: key, at: correction.at))
         return try memory(id: newID).map { .updated($0.memory) } ?? outcome
+    }
+
+    /// From feature level 13 on, a correction without a title of its own reuses a memory that already has its text.
+    /// - Returns: nil if there is none, or if it cannot take the correction's other fields.
+    private func merge(_ correction: StoreCommand, superseding id: String) throws(StoreError) -> Outcome? {
+        guard meta.has(.historyFixes), let sent = MetadataFields.object(correction.metadata),
+            sent["derived_title"] != nil
+        else { return nil }
+        var plain = correction
+        let suffix = " (\(correction.id))".utf8
+        if plain.title.utf8.reversed().starts(with: suffix.reversed()) {
+            plain.title = String(decoding: plain.title.utf8.dropLast(suffix.count), as: UTF8.self)
+        }
+        guard let known = try lookUp(textOf: plain).known, !known.id.hasSameBytes(as: id), known.expiresAt == nil,
+            known.metadataObject["scope"] == sent["scope"], !correction.metadata.mayHoldSignature
+        else { return nil }
+        var metadata = known.metadataObject
+        for member in sent.members where member.key != "agent_id" {
+            guard metadata[member.key] ?? member.value == member.value else { return nil }
+            metadata[member.key] = member.value
+        }
+        var update = UpdateCommand(id: known.id, at: correction.at)
+        if metadata != known.metadataObject { update.metadata = metadata.text }
+        if correction.priority > known.priority { update.priority = correction.priority }
+        if !correction.tags.allSatisfy(known.tags.contains) { update.tags = correction.tags }
+        guard update.tags == nil || known.tags.isEmpty, metadata.text.utf8.count <= ApplyLimits.metadataBytesMax
+        else { return nil }
+        if try allowsAtOnce(update, of: known) {
+            guard case .updated = try self.update(update) else { return nil }
+        } else if update != UpdateCommand(id: known.id, at: correction.at) {
+            return nil
+        }
+        return .stored(id: known.id, version: version, created: false)
     }
 
     /// Checks a correction again, because its memory or the policies may have changed while it waited.

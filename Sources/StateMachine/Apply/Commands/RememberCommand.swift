@@ -4,8 +4,10 @@
 public struct RememberCommand: CommandDefinition {
     static let number: UInt8 = 104
     static let featureLevel = FeatureLevel.history
+    /// The priority of a pinned memory. A text that is already known takes no other priority from the command.
+    public static let pinnedPriority = 10
     /// The numbers that are appended to a title that is in use. The id is appended if those titles are in use too.
-    private static let titleNumbers = 2...9
+    fileprivate static let titleNumbers = 2...9
 
     public var store: StoreCommand
     public var caller: String
@@ -38,32 +40,56 @@ public struct RememberCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         context.caller = caller
         if let reason = context.denialReason(forWritingIn: store.namespace) { return .denied(reason: reason) }
-        var freeTitle: String?
-        for suffix in [""] + Self.titleNumbers.map({ " (\($0))" }) + [" (\(store.id))"] {
-            guard let holder = try context.titleHolder(store.namespace, store.title + suffix, at: store.at) else {
-                freeTitle = freeTitle ?? store.title + suffix
-                continue
-            }
-            guard let known = try current(holder, in: context), known.content.hasSameBytes(as: store.content) else {
-                continue
-            }
-            if known.expiresAt == nil { return .stored(id: known.id, version: known.version, created: false) }
-            let promotion = PromoteCommand(id: known.id, at: store.at, toNamespace: nil, cloneID: "")
-            return try perform(.promote(promotion), in: context)
-        }
+        let (known, freeTitle) = try context.lookUp(textOf: store)
+        if let known { return try renew(known, in: context) }
         guard let freeTitle else { return .idTaken(id: store.id) }
         var titled = store
         titled.title = freeTitle
         return try perform(.store(titled), in: context)
     }
 
+    /// Ends the memory's expiry. From feature level 13 on, it also gets a new date if the caller may edit it.
+    private func renew(_ known: Memory, in context: ApplyContext) throws(StoreError) -> Outcome {
+        let pins = store.priority == Self.pinnedPriority && known.priority != store.priority
+        if context.meta.has(.historyFixes), pins || known.expiresAt == nil {
+            var update = UpdateCommand(id: known.id, priority: pins ? store.priority : nil, at: store.at)
+            if known.expiresAt != nil { (update.tier, update.expiresAt) = (.long, "") }
+            if try context.allowsAtOnce(update, of: known) || pins {
+                let outcome = try perform(.update(update), in: context)
+                guard case .updated(let renewed) = outcome else { return outcome }
+                return .stored(id: renewed.id, version: renewed.version, created: false)
+            }
+        }
+        if known.expiresAt == nil { return .stored(id: known.id, version: known.version, created: false) }
+        let promotion = PromoteCommand(id: known.id, at: store.at, toNamespace: nil, cloneID: "")
+        return try perform(.promote(promotion), in: context)
+    }
+
     private func perform(_ action: GovernedCommand.Action, in context: ApplyContext) throws(StoreError) -> Outcome {
         try context.governed(GovernedCommand(action: action, caller: caller, pendingID: pendingID, at: store.at))
     }
+}
 
-    /// Returns the memory or its last successor, or nil if the caller cannot see it.
-    private func current(_ memory: Memory, in context: ApplyContext) throws(StoreError) -> Memory? {
-        var chains = try SuccessorChains(context.database, visibility: VisibilityScope(), now: store.at)
-        return try context.visibleMemory(id: chains.chain(after: memory).last?.id ?? memory.id)?.memory
+extension ApplyContext {
+    /// Looks under a derived title and its numbered forms for a current, visible memory with the same text.
+    /// - Returns: that memory, or else the first of the titles that is free.
+    func lookUp(textOf store: StoreCommand) throws(StoreError) -> (known: Memory?, freeTitle: String?) {
+        var freeTitle: String?
+        for suffix in [""] + RememberCommand.titleNumbers.map({ " (\($0))" }) + [" (\(store.id))"] {
+            guard let holder = try titleHolder(store.namespace, store.title + suffix, at: store.at) else {
+                freeTitle = freeTitle ?? store.title + suffix
+                continue
+            }
+            var chains = try SuccessorChains(database, visibility: VisibilityScope(), now: store.at)
+            let current = try visibleMemory(id: chains.chain(after: holder).last?.id ?? holder.id)?.memory
+            if let current, current.content.hasSameBytes(as: store.content) { return (current, nil) }
+        }
+        return (nil, freeTitle)
+    }
+
+    /// Whether an update would succeed, without an approval.
+    func allowsAtOnce(_ update: UpdateCommand, of memory: Memory) throws(StoreError) -> Bool {
+        guard try evaluate(update, of: memory).decision == .allow else { return false }
+        return try refusal(ofDeferring: update, on: memory) == nil
     }
 }

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Literal
 
@@ -45,6 +45,8 @@ class Memory:
     """Set by `recall` if the memory has been corrected: the id of the current one."""
     relevance: float | None = None
     """Set by `recall` with `min_score`: how closely the memory is related to the query, from 0 to 1."""
+    followed_by: str | None = None
+    """Set by `recall` with `later_facts`: the id of a later fact that may have replaced this one."""
 
 
 @dataclass(frozen=True)
@@ -54,6 +56,10 @@ class Remembered:
     id: str
     namespace: str
     created: bool
+    related: list[Memory] = field(default_factory=list, compare=False)
+    """Similar current memories. If the text replaces one, `correct` that with the same text."""
+    warning: str | None = field(default=None, compare=False)
+    """Set if the text looks like a credential."""
 
 
 @dataclass(frozen=True)
@@ -95,6 +101,7 @@ def _memory(fields: Mapping[str, Any], version: int | None = None) -> Memory:
         version=version,
         score=fields.get("score"),
         relevance=fields.get("relevance"),
+        followed_by=fields.get("followed_by"),
         superseded_by=fields.get("superseded_by"),
     )
 
@@ -126,7 +133,8 @@ class Memories:
         """Stores a text without an expiry. It replaces no other text, and the same text again gives the same memory."""
         body = given(content=content, namespace=namespace)
         fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
-        return Remembered(fields["id"], fields["namespace"], fields["created"])
+        related = [_memory(row) for row in fields.get("related", [])]
+        return Remembered(fields["id"], fields["namespace"], fields["created"], related, fields.get("warning"))
 
     async def store(
         self,
@@ -170,11 +178,13 @@ class Memories:
         budget_tokens: int | None = None,
         touch: bool = True,
         min_score: float | None = None,
+        later_facts: bool = False,
         partial: bool | None = None,
     ) -> Page[Memory]:
         """Returns the memories that best match a query, best first. `filter` tests their metadata.
 
         `min_score` omits memories with a lower `relevance`. 0.33 suits the default model.
+        `later_facts` shows a short remembered fact with the later ones that may have replaced it.
 
         In a fleet, shards that do not answer are left out and named in `missing_shards`: any with `partial=True`, none
         with False, and by default those that hold only the ancestors of `namespace`.
@@ -186,7 +196,7 @@ class Memories:
             context=query, namespace=namespace, subtree=subtree or None, filter=filter, tags=text_list(tags),
             since=time_text(since), until=time_text(until), limit=limit, budget_tokens=budget_tokens, touch=touch,
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
-            partial=partial,
+            later_facts=later_facts or None, partial=partial,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
         if min_score is not None and any("relevance" not in memory for memory in reply.body["memories"]):

@@ -1,0 +1,151 @@
+/// Finds the facts that may have replaced a hit, although nobody linked them.
+///
+/// A fact follows the most similar earlier fact of its namespace. Nothing is stored, so the guess covers old data, uses
+/// only rows that the caller may see, and needs no other shard. docs/internals/ranking.md gives the rules.
+struct LaterFacts {
+    private static let similarityMin = 0.45
+    private static let neighboursMax = 12
+    private static let factsPerHitMax = 3
+    /// The vector searches of one recall. The best hits use them first.
+    private static let searchesMax = 24
+    /// The same for a long list of hits, whose order a reranker may still change.
+    private static let searchesMaxOfLongList = 96
+    private static let shortListMax = 20
+
+    private typealias Neighbour = (fact: Fact, similarity: Double)
+
+    private let reader: StoreReader
+    private let query: RecallQuery
+    private let view: RecallView
+    private let now: String
+    private let terms: QueryTermMatcher
+    private var chains: SuccessorChains
+    private var hitRows: [String: Int64] = [:]
+    private var facts: [Int64: Fact?] = [:]
+    private var knownNeighbours: [Int64: [Neighbour]] = [:]
+
+    init(
+        among hits: [RecallHit], of query: RecallQuery, _ reader: StoreReader, _ view: RecallView, now: String
+    ) throws(StoreError) {
+        self.reader = reader
+        self.query = query
+        self.view = view
+        self.now = now
+        terms = QueryTermMatcher(query.context, reader.database.segmenter)
+        chains = try SuccessorChains(reader.database, visibility: reader.visibilityScope(from: query.asAgent), now: now)
+        for hit in hits {
+            hitRows[hit.memory.id] = try reader.database.row(
+                "SELECT row FROM memories WHERE \(ApplyStatements.exactID)", [.text(hit.memory.id)]
+            ) { $0.int64(0) }
+        }
+    }
+
+    /// Returns the current facts that follow a hit, directly or through each other, newest first.
+    mutating func following(_ hit: RecallHit) throws(StoreError) -> [RecallHit.LaterFact]? {
+        guard let row = hitRows[hit.memory.id], let first = try fact(row) else { return nil }
+        let matched = terms.count(in: first.memory.content)
+        var found: [(fact: Fact, leads: Bool)] = []
+        var open = [first]
+        while let earlier = open.popLast() {
+            for later in try followers(of: earlier)
+            where later.row != row && !found.contains(where: { $0.fact.row == later.row }) {
+                // A fact that reports no change and fits the question less is probably about something else.
+                let leads = later.reportsChange || terms.count(in: later.memory.content) >= matched
+                found.append((later, leads))
+                if leads { open.append(later) }
+            }
+        }
+        found.sort { $0.leads == $1.leads ? $0.fact.isLater(than: $1.fact) : $0.leads }
+        return found.prefix(Self.factsPerHitMax).map { RecallHit.LaterFact(memory: $0.fact.memory, leads: $0.leads) }
+    }
+
+    /// Returns the facts whose most similar earlier fact is this one, or their corrections.
+    private mutating func followers(of earlier: Fact) throws(StoreError) -> [Fact] {
+        var found: [Fact] = []
+        for (later, similarity) in try neighbours(of: earlier)
+        where later.isLater(than: earlier) && similarity >= Self.similarityMin {
+            guard try neighbours(of: later).first(where: { later.isLater(than: $0.fact) })?.fact.row == earlier.row,
+                let current = try fact(chains.chain(after: later.memory).last?.row ?? later.row)
+            else { continue }
+            found.append(current)
+        }
+        return found
+    }
+
+    /// Returns the most similar facts of the same namespace, best first. Without a usable vector, they are sought
+    /// among the hits, by their words.
+    private mutating func neighbours(of own: Fact) throws(StoreError) -> [Neighbour] {
+        if let known = knownNeighbours[own.row] { return known }
+        let searchesMax = query.limit > Self.shortListMax ? Self.searchesMaxOfLongList : Self.searchesMax
+        guard knownNeighbours.count < searchesMax else { return [] }
+        var found: [Neighbour] = []
+        if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {
+            var local = query
+            (local.namespace, local.reach) = (own.memory.namespace, .exact)
+            let filter = RowFilter(local, now: now, directory: view.directory)
+            for near in try view.nearest(vector, count: Self.neighboursMax, filter) {
+                if let other = try fact(near.row) { found.append((other, Double(near.cosine))) }
+            }
+        } else {
+            for row in hitRows.values {
+                if let other = try fact(row) { found.append((other, own.overlap(with: other))) }
+            }
+        }
+        found.removeAll { $0.fact.row == own.row || $0.fact.memory.namespace != own.memory.namespace }
+        found.sort { ($0.similarity, $0.fact.row) > ($1.similarity, $1.fact.row) }
+        knownNeighbours[own.row] = found
+        return found
+    }
+
+    /// Returns nil unless the row is a fact that passes all conditions of the query.
+    private mutating func fact(_ row: Int64) throws(StoreError) -> Fact? {
+        if let known = facts[row] { return known }
+        let hit = try reader.verified([RecallCandidate(row: row, score: 0)], query, now: now).hits.first
+        let fact = hit.flatMap { Fact($0.memory, row: row, reader.database.segmenter) }
+        facts.updateValue(fact, forKey: row)
+        return fact
+    }
+}
+
+extension StoreReader {
+    /// Gives each hit its later facts. Those of a superseded hit go to its successor.
+    func addLaterFacts(
+        to hits: inout [RecallHit], _ successors: inout [String: RecallHit], _ query: RecallQuery, _ view: RecallView,
+        now: String
+    ) throws(StoreError) {
+        var finder = try LaterFacts(among: hits + successors.values, of: query, self, view, now: now)
+        for (position, hit) in hits.enumerated() {
+            if let successor = successors[hit.memory.id] {
+                successors[hit.memory.id]?.laterFacts = try finder.following(successor)
+            } else if hit.supersededBy == nil {
+                hits[position].laterFacts = try finder.following(hit)
+            }
+        }
+    }
+}
+
+extension RecallResult {
+    /// Puts the later facts of each hit next to it, with its score, unless they rank higher by themselves.
+    static func placingLaterFacts(in ranked: [RecallHit]) -> [RecallHit] {
+        guard ranked.contains(where: { $0.laterFacts != nil }) else { return ranked }
+        let own = Dictionary(ranked.map { ($0.memory.id, $0) }) { first, _ in first }
+        var placed = Set<String>()
+        return ranked.flatMap { hit -> [RecallHit] in
+            let later = hit.laterFacts ?? []
+            let newest = later.first(where: \.leads)?.memory.id
+            var group = later.map { fact in
+                var added = own[fact.memory.id] ?? RecallHit(memory: fact.memory, score: 0)
+                let relevance = [added.parts.relevance, hit.parts.relevance].compactMap { $0 }.max()
+                (added.score, added.parts) = (hit.score, hit.parts)
+                added.parts.relevance = relevance
+                added.followedBy = added.laterFacts?.first(where: \.leads)?.memory.id
+                return added
+            }
+            var hit = hit
+            hit.followedBy = newest
+            // A question about a period asks for what was true then.
+            group.insert(hit, at: hit.parts.isFromPeriod ? 0 : later.count(where: \.leads))
+            return group.filter { placed.insert($0.memory.id).inserted }
+        }
+    }
+}
