@@ -54,6 +54,14 @@ import Testing
         expectSame(try vectorTables.filter { try !rows(of: $0, in: node.service).isEmpty }.map(\.name), [])
     }
 
+    @Test func `a rejection that arrives after an erasure does not bring the text back`() async throws {
+        let id = try await store("late")
+        await expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
+        try await recordRejection(of: id)
+        expectSame(try rows(of: .deadLetters, in: node.service).count, 1)
+        expectSame(try markedTables(), [])
+    }
+
     // MARK: Reading tables
 
     private func export() async throws -> JSONValue {
@@ -121,6 +129,10 @@ import Testing
         let puts = (0..<30).map { "{'op':'put','space':['notes'],'key':'\(prefix)\($0)\(padding)','value':1}," }
         let deletion = "{'op':'delete_prefix','space':['notes'],'key_prefix':'\(prefix)'}"
         await expect(200, "POST /api/v2/write", "{'steps':[\(puts.joined())\(deletion)]}")
+        try await recordRejection(of: id)
+    }
+
+    private func recordRejection(of id: String) async throws {
         let letter = DeadLetter(change: 1, kind: "stored", id: id, reason: "answered 400: bad tag \(Self.mark)")
         let progress = RecordProgressCommand(
             peers: [.init(address: "peer", deadLetters: [letter])], at: "2026-01-01T00:00:00+00:00")

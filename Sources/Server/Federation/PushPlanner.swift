@@ -49,6 +49,12 @@ package struct PushPlanner: Sendable {
         postponed += items.filter { $0.relayedAt != nil && $0.list == .memories }
     }
 
+    /// Removes erased text from rejections before they reach the Raft log, which the erasure may have scrubbed already.
+    func withoutErasedText(_ deadLetters: [DeadLetter]) async throws(PeerFailure) -> [DeadLetter] {
+        guard !deadLetters.isEmpty else { return [] }
+        return try await peer.read { (reader) throws(StoreError) in try reader.withoutErasedText(deadLetters) }
+    }
+
     /// Sends the items, and the postponed rows that are due.
     /// - Returns: Dead letters for the items that the peer rejected.
     package mutating func send(_ page: [PushItem]) async throws(PeerFailure) -> [DeadLetter] {

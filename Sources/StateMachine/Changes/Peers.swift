@@ -15,6 +15,7 @@ extension ApplyContext {
     func addDeadLetter(
         _ item: DeadLetter, of address: String, at: String, countMax: Int64
     ) throws(StoreError) -> Bool {
+        let item = meta.has(.historyFixes) ? try database.withoutErasedText(item) : item
         let values: [Value] = [
             .text(address), .integer(item.change), .text(item.kind), .text(item.id), .text(item.reason), .text(at),
             .integer(0),
@@ -126,5 +127,29 @@ extension Database {
         var found: Set<Int64> = []
         while try query.step() { found.insert(query.int64(0)) }
         return found
+    }
+}
+
+extension StoreReader {
+    /// Keeps only the status of each rejection whose item was erased meanwhile, since the body may quote that item.
+    public func withoutErasedText(_ items: [DeadLetter]) throws(StoreError) -> [DeadLetter] {
+        guard database.has(.history) else { return items }
+        return try items.map(database.withoutErasedText)
+    }
+}
+
+extension Database {
+    fileprivate func withoutErasedText(_ item: DeadLetter) throws(StoreError) -> DeadLetter {
+        guard item.reason.utf8.starts(with: DeadLetter.rejectionPrefix.utf8) else { return item }
+        let isErased = try row(
+            """
+            SELECT 1 FROM erasures WHERE id = ?1
+            UNION ALL SELECT 1 FROM changes WHERE id = ?1 AND kind = \(ChangeKind.erased.rawValue)
+            UNION ALL SELECT 1 FROM pending WHERE id = ?1 AND instr(payload, ?2)
+            """, [.text(item.id), .text(PendingRow.removedText)]
+        ) { _ in true }
+        var item = item
+        if isErased == true { item.reason = String(item.reason.unicodeScalars.prefix { $0 != ":" }) }
+        return item
     }
 }
