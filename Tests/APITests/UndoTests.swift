@@ -66,9 +66,10 @@ import Testing
         let plan = await node.expect(200, "GET /api/v2/undo?since=2020-01-01&agent_id=\(agent)\(query)", by: caller)
         for step in plan["steps"]?.arrayValue ?? [] where step["action"] != "skip" {
             let (id, body) = (step["id"]?.stringValue ?? "", step["version"].map { "{'version':\($0.text)}" })
+            let deletion = "DELETE memories/\(id)" + (step["as_owner"] == true ? "?as_owner=true" : "")
             await node.with("if-match", "\"\(step["current_version"]?.text ?? "")\"").expect(
                 step["needs_approval"] == true ? 202 : 200,
-                body == nil ? "DELETE memories/\(id)" : "POST /api/v2/memories/\(id)/revert", body, by: caller)
+                body == nil ? deletion : "POST /api/v2/memories/\(id)/revert", body, by: caller)
         }
         return plan.column("action", of: "steps")
     }
@@ -132,6 +133,17 @@ import Testing
         expectSame(links.column("source_id", of: "links"), [summary["id"]?.stringValue ?? ""])
         await undo()
         expectSame(await state(), before)
+    }
+
+    @Test func `an undo keeps a summary whose source it does not bring back`() async {
+        let (edited, other) = (await store("a"), await store("b"))
+        for agent in ["rita", "red"] { await update(edited, "{'content':'by \(agent)'}", by: agent) }
+        let summary = await node.expect(
+            201, "POST consolidate", "{'ids':['\(edited)','\(other)'],'title':'s','summary':'s','namespace':'red/s'}",
+            by: "rita")
+        expectSame(await undo("rita", "&namespace=red/s"), ["skip"])
+        expectSame(await undo(), ["revert", "skip", "skip"])
+        await node.expect(200, "GET memories/\(summary["id"]?.stringValue ?? "")", by: "red")
     }
 
     @Test func `an undo brings back a memory that expired only because of the agent`() async {

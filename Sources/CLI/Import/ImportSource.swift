@@ -34,7 +34,7 @@ public enum ImportTable: String, Sendable, CaseIterable {
 
 /// An import source for a JSON export. An export from v0.6.3 contains only memories and links.
 struct JSONImportSource: ImportSource {
-    static let formatVersionMax = 4
+    static let formatVersionMax = 5
     private let rows: [ImportTable: [JSONValue]]
     private var offsets: [ImportTable: Int] = [:]
     /// The records, if they were taken out of the export before it was parsed.

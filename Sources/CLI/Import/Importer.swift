@@ -89,11 +89,12 @@ public struct Importer: Sendable {
             var sent = 0
             while true {
                 let rows = try source.next(table, limit: Self.rowsMax)
+                let version = Self.formatVersion(of: rows, in: table)
                 if rows.isEmpty { break }
                 let groups = try await splitter.split(Self.remapIDs(rows, merged), of: table, &report)
                 for batch in groups.flatMap({ Self.batches($0.rows, for: $0.shard) }) {
                     let key = "import-\(run)-\(table.rawValue)-\(sent)"
-                    for (id, into) in try await send(table, batch, key: key, &report) {
+                    for (id, into) in try await send(table, batch, version: version, key: key, &report) {
                         merged[Array(id.utf8)] = into
                         splitter.note(id, mergedInto: into)
                     }
@@ -158,15 +159,21 @@ public struct Importer: Sendable {
         return result
     }
 
+    /// Returns the export format that makes an older node refuse the rows, if it would otherwise ignore or misread them.
+    private static func formatVersion(of rows: [JSONValue], in table: ImportTable) -> Int? {
+        guard table == .pending else { return table == .records ? 3 : nil }
+        let waiting = rows.filter { $0["status"] == "pending" }.compactMap { $0["payload"] }
+        return waiting.contains { $0["supersedes"] != nil || $0["archive_reason"] != nil } ? 5 : nil
+    }
+
     /// Sends one batch and adds its result to `report`.
     /// - Returns: The id of each memory that was merged, with the id that it was merged into.
     private func send(
-        _ table: ImportTable, _ batch: Batch, key: String, _ report: inout Report
+        _ table: ImportTable, _ batch: Batch, version: Int?, key: String, _ report: inout Report
     ) async throws(ToolError) -> [(String, String)] {
         var body = Array(#"{"\#(table.rawValue)":["#.utf8) + batch.rows + "]".utf8
         if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
-        // A node that does not know records then refuses them, instead of ignoring them.
-        if table == .records { body += #","format_version":3"#.utf8 }
+        if let version { body += #","format_version":\#(version)"#.utf8 }
         body += "}".utf8
         let request = ClientRequest(
             method: "POST", target: "/cluster/v1/import",

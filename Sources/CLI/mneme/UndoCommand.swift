@@ -125,9 +125,10 @@ struct UndoCommand: AsyncParsableCommand {
     private func execute(_ step: JSONValue, _ cluster: MemoryClient) async throws(ClientError) -> Bool {
         let id = step.cell("id")
         let current = step["current_version"]?.integerValue ?? 0
+        let asOwner = step["as_owner"] == true
         if let version = step["version"]?.integerValue {
             if case .queued = try await cluster.revert(id: id, to: version, expectedVersion: current) { return true }
-        } else if case .queued = try await cluster.delete(id: id, expectedVersion: current) {
+        } else if case .queued = try await cluster.delete(id: id, expectedVersion: current, asOwner: asOwner) {
             return true
         }
         return false

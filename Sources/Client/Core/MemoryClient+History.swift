@@ -125,6 +125,13 @@ extension MemoryClient {
         try await delete(id: id, headers: [.init("If-Match", "\"\(expectedVersion)\"")], idempotencyKey: idempotencyKey)
     }
 
+    /// Executes a deletion of an undo plan.
+    package func delete(id: String, expectedVersion: Int, asOwner: Bool) async throws(ClientError) -> DeleteResult {
+        try await delete(
+            id: id, query: asOwner ? "?as_owner=true" : "", headers: [.init("If-Match", "\"\(expectedVersion)\"")],
+            idempotencyKey: nil)
+    }
+
     private static func path(_ id: String, _ action: String) -> String {
         "/api/v2/memories/\(QueryString.percentEncoded(id))/\(action)"
     }

@@ -222,11 +222,12 @@ extension MemoryClient {
     }
 
     func delete(
-        id: String, headers: [ClientRequest.Header], idempotencyKey: String?
+        id: String, query: String = "", headers: [ClientRequest.Header], idempotencyKey: String?
     ) async throws(ClientError) -> DeleteResult {
         let result = try await send(
             ClientRequest(
-                method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id), headers: headers,
+                method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id) + query,
+                headers: headers,
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         if result.response.status == 404 { return .notFound }
         let document = try object(result)

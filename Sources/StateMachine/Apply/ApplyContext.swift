@@ -224,7 +224,7 @@ final class ApplyContext {
         // Authenticate before looking up stored outcomes, which a revoked key must not read.
         guard authenticate(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
-        if options.variant != nil { try require(level: FeatureLevel.historyFixes) }
+        if options.needsHistoryFixes { try require(level: FeatureLevel.historyFixes) }
         if envelope.lease != nil { try require(level: FeatureLevel.history) }
         guard let idempotency = envelope.idempotency else { return OutcomeCodec.encode(try outcome(of: envelope)) }
         let owned = meta.has(.policyEnforcement) ? idempotency.owned(by: envelope) : idempotency

@@ -13,7 +13,7 @@ struct AuthContext {
     var namespaces: NamespaceSet?
     /// Whether the command only adds rows, in which case the `notify` permission is enough to write to an inbox.
     var isSending = false
-    /// Whether the action being evaluated is a step of an undo: a revert, or the deletion of one named version.
+    /// Whether the action being evaluated is a step of an undo: a revert, or a deletion with `as_owner`.
     var isUndoing = false
     var registration = RemoteRegistration()
 }

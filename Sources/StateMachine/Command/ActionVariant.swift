@@ -7,6 +7,8 @@ public enum ActionVariant: CommandBody {
     case archiving(reason: String)
 
     private static let (correctionKey, archivingKey) = ("supersedes", "archive_reason")
+    static let isInPayloadSQL =
+        "coalesce(json_extract(payload, '$.\(correctionKey)'), json_extract(payload, '$.\(archivingKey)')) NOT NULL"
 
     /// Reads the variant of a pending action, if it has one.
     public init?(payload: JSONObject) {

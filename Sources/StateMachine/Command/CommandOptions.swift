@@ -23,19 +23,28 @@ public struct CommandOptions: CommandBody {
     public var relation: String?
     /// The condition of a store. It cannot be combined with `isDryRun` or `step`.
     public var titleCondition: TitleCondition?
-    /// The version that a store or update brings back, from feature level 13 on. Apply sets it for a revert, and it is
-    /// encoded only with a request that waits for approval.
+    /// The version that a store or update brings back, from feature level 13 on. Apply sets it for a revert. It is 0
+    /// for a deletion that undoes a store.
     var revertedVersion: UInt64?
     /// The variant of a governed action. It cannot be combined with `isDryRun`, `step` or `titleCondition`.
     public var variant: ActionVariant?
 
     public init() {}
 
+    /// The options of a deletion that is a step of an undo, which a policy does not deny to its owners.
+    public static var undoingStore: CommandOptions {
+        var options = CommandOptions()
+        options.revertedVersion = 0
+        return options
+    }
+
+    var needsHistoryFixes: Bool { variant != nil || revertedVersion != nil }
+
     /// Whether dropping these options would make the command affect more than was requested. If so, it cannot be
     /// proposed below feature level 4.
     public var areMandatory: Bool {
         viewingNamespace != nil || isDryRun || step?.cursor != nil || !tags.isEmpty || namespace != nil
-            || titleCondition != nil || variant != nil
+            || titleCondition != nil || needsHistoryFixes
     }
 
     func hasExplicitExpiry(of id: String) -> Bool { explicitExpiryIDs.contains { $0.hasSameBytes(as: id) } }

@@ -68,6 +68,8 @@ public struct UndoStep: Hashable, Sendable {
     public var action: Action
     /// Whether a policy will queue the write.
     public var needsApproval = false
+    /// Whether the deletion relies on the executor owning a policy.
+    public var isAsOwner = false
 
     var isSkipped: Bool { if case .skip = action { true } else { false } }
 }

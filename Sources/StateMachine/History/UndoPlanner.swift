@@ -33,9 +33,15 @@ struct UndoPlanner {
         guard let (intended, earlier) = try intendedStep(for: id) else { return nil }
         var step = intended
         if !step.isSkipped {
-            let decision = try evaluate(step)
+            var decision = try evaluate(step)
+            if step.action == .delete, decision != .allow {
+                let asOwner = try evaluate(step, with: .undoingStore)
+                (step.isAsOwner, decision) = (asOwner != decision, asOwner)
+            }
             if case .deny(let reason) = decision {
                 step.action = .skip(reason: reason)
+            } else if step.action == .delete, let source = try unrestoredSource(ofSummary: id) {
+                step.action = .skip(reason: "it summarizes memory \(source), which this undo does not bring back")
             } else if let earlier, try !claimTitle(of: earlier, depth: depth) {
                 step.action = .skip(reason: "another memory has its title")
             } else {
@@ -56,8 +62,9 @@ struct UndoPlanner {
         return try step(for: target)?.action == .delete
     }
 
-    private func evaluate(_ step: UndoStep) throws(StoreError) -> PolicyDecision {
-        context.options = CommandOptions()
+    private func evaluate(_ step: UndoStep, with options: CommandOptions = .init()) throws(StoreError) -> PolicyDecision
+    {
+        context.options = options
         context.options.viewingNamespace = reader.viewingNamespace
         let (id, current) = (step.last.id, step.last.version)
         var action = GovernedCommand.Action.delete(DeleteCommand(id: id, expectedVersion: current))
@@ -78,6 +85,22 @@ struct UndoPlanner {
         if case .denied(let reason) = refusal { return .deny(reason) }
         guard refusal == nil, let result = try context.evaluate(action) else { return .deny(Self.notKept) }
         return result.decision
+    }
+
+    /// Returns a consolidated memory that would be left with no live text if its summary were deleted. Those that the
+    /// agent created do not count.
+    private func unrestoredSource(ofSummary id: String) throws(StoreError) -> String? {
+        guard let sources = try reader.memory(id: id)?.metadataObject["derived_from"]?.arrayValue else { return nil }
+        let consolidation = try writes(of: id).first?.change.version
+        for source in sources.compactMap(\.stringValue) {
+            guard let last = try reader.database.lastWrite(of: source), last.kind == .deleted,
+                last.version == consolidation
+            else { continue }
+            if let first = try writes(of: source).first, first.change.kind == .stored, first.hadNoState { continue }
+            guard let (step, _) = try intendedStep(for: source), !step.isSkipped else { return source }
+            if case .deny = try evaluate(step) { return source }
+        }
+        return nil
     }
 
     private static let notKept = "its earlier text is no longer kept"

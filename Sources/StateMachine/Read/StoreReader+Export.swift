@@ -150,6 +150,17 @@ extension StoreReader {
         return [archive, expired]
     }
 
+    /// Whether an export has an undecided `ActionVariant`, which earlier releases would take for a store or a deletion.
+    public func hasWaitingVariants() throws(StoreError) -> Bool {
+        guard database.has(.historyFixes) else { return false }
+        var parts = QueryParts()
+        parts.require("status = ? AND \(ActionVariant.isInPayloadSQL)", .text(PendingRow.pending))
+        parts.requireVisible(from: visibilityScope, in: .pending)
+        parts.requireVisibleRequestText(from: visibilityScope)
+        let statement = try database.statement("SELECT number FROM pending \(parts.whereClause) LIMIT 1")
+        return try !rows(statement, parts.arguments).isEmpty
+    }
+
     private func pendingSource(now: String) -> ExportSource {
         var source = ExportSource(.pending)
         source.isDescending = true

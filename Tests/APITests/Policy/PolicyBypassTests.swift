@@ -98,6 +98,28 @@ import Testing
         await node.expect(403, "POST /api/v2/memories/\(id)/revert", "{'version':\(version)}", by: "ann")
     }
 
+    @Test(arguments: ["'write':'approve'", "'write':'any'"])
+    func `a supersedes link cannot be prepared for a target that arrives later`(rules: String) async {
+        let (inside, draft) = (await node.store(in: "red", by: "ann"), await node.store(in: "blue", by: "bob"))
+        let outside = await node.store(201, "b", in: "blue", by: "ann")
+        await setPolicy(rules)
+        await node.expect(403, "POST links", link(inside, draft), by: "ann")
+        let file = "{'memories':[],'links':[\(link(inside, draft))]}"
+        expectSame(await node.expect(200, "POST import", file, by: "ann")["errors"]?.arrayValue?.count, 1)
+        await node.expect(201, "POST links", link(outside, draft), by: "ann")
+        let status = rules.contains("approve") ? 202 : 403
+        await node.expect(status, "PUT memories/\(outside)", "{'namespace':'red'}", by: "ann")
+    }
+
+    @Test func `a policy denies a deletion to its owner, unless the owner overrides it`() async {
+        let id = await node.store(in: "red", by: "ann")
+        await setPolicy("'write':'any'")
+        let version = await node.call("GET memories/\(id)", by: "ann").headers["etag"] ?? ""
+        await node.with("if-match", version).expect(403, "DELETE memories/\(id)", by: "root")
+        await node.expect(403, "DELETE memories/\(id)?as_owner=true", by: "bob")
+        await node.expect(200, "DELETE memories/\(id)?as_owner=true", by: "root")
+    }
+
     @Test func `an import cannot make a memory permanent without approval`() async {
         let id = await node.store(201, "title x", in: "red", ",'tier':'short'", by: "ann")
         await setPolicy("'write':'any','promote':'approve'")
@@ -124,7 +146,11 @@ import Testing
         }
         let replaced = await get("pending")["pending"]?.arrayValue?.map { $0["replaces"]?["id"]?.stringValue }
         expectSame(replaced, [other, old])
-        for request in requests { await approve(request.id) }
+        for request in requests {
+            expectSame(await get("export")["format_version"], 5)
+            await approve(request.id)
+        }
+        expectSame(await get("export")["format_version"], 2)
         let corrected = await get("memories/\(old)")
         expectSame(corrected["memory"]?["content"], "c")
         expectSame(corrected.column("relation", of: "links"), ["supersedes"])

@@ -106,6 +106,8 @@ extension StoreWorkload {
         {
             options.isDryRun = false
             options.variant = .archiving(reason: "forget")
+        } else if case .governed(let request) = envelope.command, case .delete = request.action, options.replacesRank {
+            options = .undoingStore
         }
         envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])

@@ -166,7 +166,7 @@ enum HistoryRoutes {
         ]
         switch step.action {
         case .revert(let version): return common.adding("action", "revert").adding("version", .number(version))
-        case .delete: return common.adding("action", "delete")
+        case .delete: return common.adding("action", "delete").adding("as_owner", step.isAsOwner ? true : nil)
         case .skip(let reason): return common.adding("action", "skip").adding("reason", .string(reason))
         }
     }
@@ -189,6 +189,7 @@ private enum Shapes {
         "steps": .list([
             "id": .text, "namespace": .text.orNull, "title": .text.orNull,
             "action": .choice(["revert", "delete", "skip"]), "version?": .count, "reason?": .text,
+            "as_owner?": .flag.described("Send it in the query of the deletion."),
             "needs_approval": .flag.described("Whether a policy will queue the write."),
             "current_version": .count.described("Send it in `If-Match` with the revert or the deletion."),
         ]),

@@ -32,7 +32,9 @@ enum MemoryRoutes {
             responses: [200: .memory, 202: Shape.queuedAction, 409: Shapes.conflict], traits: [.versioned]),
         Route(
             "DELETE", "/api/v1/memories/{id}", .write, delete, id: "deleteMemory", tag: .memories,
-            summary: "Delete a memory", headers: .ifMatch,
+            summary: "Delete a memory",
+            query: ["as_owner?": .flag.described("Override the policies that the caller owns, as an undo does.")],
+            headers: .ifMatch,
             responses: [200: ["deleted": .flag], 202: Shape.queuedAction, 409: Shapes.conflict]),
         Route(
             "POST", "/api/v1/memories/{id}/promote", .write, promote, id: "promoteMemory", tag: .memories,
@@ -146,9 +148,11 @@ enum MemoryRoutes {
     }
 
     private static func delete(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(query: ["agent_id"], body: ["agent_id"])
+        let fields = try call.strictFields(query: ["agent_id", "as_owner"], body: ["agent_id"])
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
-        let result = try await call.operations.delete(id: call.parameter, expectedVersion: version, call.caller(fields))
+        let result = try await call.operations.delete(
+            id: call.parameter, expectedVersion: version, asOwner: call.query.bool("as_owner") ?? false,
+            call.caller(fields))
         switch result.value {
         case .done: return result.response(200, ["deleted": true])
         case .waitsForApproval(let pendingID, let id): return result.response(202, pendingJSON(.delete, pendingID, id))

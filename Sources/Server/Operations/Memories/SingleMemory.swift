@@ -55,7 +55,7 @@ extension MemoryOperations {
 
     /// Deletes a memory, or queues the deletion if the namespace's policy requires approval.
     public func delete(
-        id: String, expectedVersion: UInt64?, _ caller: Caller
+        id: String, expectedVersion: UInt64?, asOwner: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Void>> {
         try check(Validation.id(id))
         try caller.authorize(.write)
@@ -66,10 +66,12 @@ extension MemoryOperations {
             _ = try Self.single(try await lookup(id, caller), id)
             throw error
         }
+        if asOwner { try await requireLevel(FeatureLevel.historyFixes, for: "as_owner", caller) }
         let (target, now) = (try await target(id, caller), now())
         let command = DeleteCommand(id: target.id, expectedVersion: expectedVersion)
         let committed = try await submit(
-            try await governed(.delete(command), by: agentID, caller, at: now), caller, at: now)
+            try await governed(.delete(command), by: agentID, caller, at: now), caller, at: now,
+            commandOptions: asOwner ? .undoingStore : CommandOptions())
         try target.checkOutcome(committed, expectedVersion: expectedVersion)
         guard case .deleted = committed.outcome else { return try pendingResult(committed, .delete) }
         return committed.with(.done(()))

@@ -2,12 +2,12 @@
 
 /// The exported contents of the store, from one snapshot.
 public struct Export: Sendable {
-    /// The newest export format. Version 1 is that of v0.6.3, which has only memories and links, 3 adds records, and
-    /// 4 adds their vectors.
-    public static let formatVersionMax = 4
+    /// The newest export format. Version 1 is that of v0.6.3, which has only memories and links, 3 adds records,
+    /// 4 their vectors, and 5 corrections and archivings that wait for approval.
+    public static let formatVersionMax = 5
 
     /// The lowest version that has this content. Earlier releases thus import what they can, and refuse the rest.
-    public var formatVersion: Int { records == nil ? 2 : hasVectors ? 4 : 3 }
+    public var formatVersion: Int { hasWaitingVariants ? 5 : records == nil ? 2 : hasVectors ? 4 : 3 }
     public var at: String
     public var count: Int
     public var memories: Rows<Memory>
@@ -16,6 +16,7 @@ public struct Export: Sendable {
     /// Nil if there are none.
     public var records: Rows<StoredRecord>?
     var hasVectors = false
+    var hasWaitingVariants = false
 }
 
 /// The rows of one import request. Each row is validated when added. An invalid row is reported in `errors` and does
@@ -162,6 +163,7 @@ extension MemoryOperations {
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
             let records = withRecords ? try reader.exportedRecords(at: now.nanoseconds) : nil
             if records != nil { export.hasVectors = try reader.hasOwnVectors() }
+            export.hasWaitingVariants = try reader.hasWaitingVariants()
             var isLoaded = memories.rest == nil && records == nil
             var bytesLeft = PageLimits.loadedBytesMax
             for (name, cursor) in cursors where isLoaded {

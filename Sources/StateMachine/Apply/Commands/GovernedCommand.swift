@@ -124,8 +124,7 @@ extension ApplyContext {
     func evaluate(
         _ action: GovernedCommand.Action
     ) throws(StoreError) -> (decision: PolicyDecision, namespace: String, target: Memory?)? {
-        let isConditionalDeletion = action.kind == .delete && action.expectedVersion != nil
-        auth.isUndoing = isReverting || (meta.has(.historyFixes) && isConditionalDeletion)
+        auth.isUndoing = isReverting
         defer { auth.isUndoing = false }
         switch action {
         case .store(let store) where isReverting:
