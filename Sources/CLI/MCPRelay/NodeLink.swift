@@ -43,6 +43,7 @@ actor NodeLink {
     private let destination: Destination
     private let options: ClientOptions
     private let query: QueryString
+    private var project: String?
     private let connections: [KeptConnection]
     private var preferred = 0
     private var isReached = false
@@ -58,7 +59,7 @@ actor NodeLink {
         query.add("profile", capabilities.profile.hasLeases ? ServerCapabilities.Profile.all.rawValue : nil)
         if capabilities.profile == .agent {
             query.add("profile", capabilities.profile.rawValue)
-            query.add("namespace", capabilities.project)
+            project = capabilities.project
         }
         self.query = query
         let loop = MultiThreadedEventLoopGroup.singleton.next()
@@ -71,6 +72,23 @@ actor NodeLink {
     func inputEnded() { waitsForRestarts = false }
 
     func close() async { for connection in connections { await connection.close() } }
+
+    /// Sets the default namespace of later calls.
+    func use(project: String?) { self.project = project }
+
+    /// Calls a route of the HTTP API, with POST if there is a body. The body of a refusal is returned as null.
+    func request(_ target: String, _ body: JSONValue? = nil) async throws -> (status: Int, body: JSONValue) {
+        var request = ClientRequest(
+            method: body == nil ? "GET" : "POST", target: target, body: body?.encoded(),
+            idempotencyKey: body.map { _ in IdempotencyKey.random() })
+        if let apiKey = options.apiKey { request.headers.append(.init("X-API-Key", apiKey)) }
+        let response: HTTPResponse
+        do { response = try await sendInRounds(request, waiting: .zero) } catch {
+            hasFailed = !Task.isCancelled
+            throw CallFailure("cannot reach the memory store: \(error.reason)\nNothing was written.")
+        }
+        return (response.status, response.status == 200 ? try JSONValue.parse(response.bodyBytes) : .null)
+    }
 
     /// Sends a request that the relay itself generates, and returns its result.
     func call(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
@@ -86,6 +104,7 @@ actor NodeLink {
     func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8] {
         let key = IdempotencyKey.random()
         var query = query
+        query.add("namespace", project)
         // The offset is read for each message, because a relay may run across a clock change.
         query.add("utc_offset_minutes", SystemText.utcOffsetMinutes())
         var request = ClientRequest(
@@ -97,7 +116,7 @@ actor NodeLink {
         do {
             let reply = try await sendInRounds(request, waiting: ServerCapabilities.waitingTime(of: message))
             hasFailed = false
-            return reply
+            return reply.bodyBytes
         } catch {
             hasFailed = !Task.isCancelled
             var text = "cannot reach the memory store: \(error.reason)"
@@ -113,7 +132,7 @@ actor NodeLink {
     }
 
     /// - Parameter waiting: How long the node may make the request wait, in addition to the usual timeouts.
-    private func sendInRounds(_ request: ClientRequest, waiting: Duration) async throws(Failure) -> [UInt8] {
+    private func sendInRounds(_ request: ClientRequest, waiting: Duration) async throws(Failure) -> HTTPResponse {
         let start = ContinuousClock.now
         let limit = Duration.milliseconds(options.callTimeoutMilliseconds)
         let deadline = start + waiting + (hasFailed ? min(limit, Self.shortTimeout) : limit)
@@ -148,7 +167,7 @@ actor NodeLink {
         throw Failure(reason: reasons.joined(separator: "; "), mayHaveTakenEffect: isInDoubt)
     }
 
-    private func attempt(_ request: ClientRequest, within time: Duration) async throws(Failure) -> [UInt8] {
+    private func attempt(_ request: ClientRequest, within time: Duration) async throws(Failure) -> HTTPResponse {
         let response: HTTPResponse
         do {
             response = try await connections[preferred].exchange(
@@ -156,6 +175,15 @@ actor NodeLink {
         } catch {
             let isInDoubt = (error as? ExchangeError)?.mayHaveTakenEffect ?? false
             throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt, isListening: isInDoubt)
+        }
+        if !request.target.hasPrefix(MCPHandler.path), ![401, 429].contains(response.status), !response.requiresTLS {
+            // Neither a full disk nor a low feature level ends by waiting. Only the text identifies the latter.
+            let isFinal =
+                response.status < 500 || response.status == 507 || response.bodyText.contains("needs feature level")
+            guard isFinal else {
+                throw Failure(reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))")
+            }
+            return response
         }
         if response.header(MCPHeaders.outcome) == nil, [401, 403, 429].contains(response.status) {
             let advice = response.status == 401 ? " (set \(ClientOptions.keyVariable) in this MCP server's entry)" : ""
@@ -170,7 +198,7 @@ actor NodeLink {
                 reason: "HTTP status \(response.status); the server is not Mneme, or is a version without MCP support",
                 mayHaveTakenEffect: response.status >= 500, isListening: response.status >= 500)
         }
-        if outcome == .answered { return response.bodyBytes }
+        if outcome == .answered { return response }
         let reply: JSONValue
         do { reply = try JSONValue.parse(response.bodyBytes) } catch { reply = .null }
         let reason = reply["result"]?.toolText ?? reply["error"]?["message"]?.stringValue

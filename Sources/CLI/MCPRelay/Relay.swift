@@ -20,6 +20,12 @@ public actor Relay {
     private let streams = StandardStreams()
     private let link: NodeLink
     private let subscriptions: SubscriptionManager
+    private let roots = ClientRoots()
+    private let namedDirectory = Checkout.namedDirectory(ProcessInfo.processInfo.environment)
+    private let workingDirectory = FileManager.default.currentDirectoryPath
+    /// The project of the last tool call.
+    private var last: (directory: String, checkout: Checkout, namespace: String)?
+    private var findsProject: Bool { capabilities.profile == .agent && capabilities.project == nil }
     private var identity: AgentIdentity
     private var importing: Task<LegacyImport.Outcome, Never>?
 
@@ -90,7 +96,7 @@ public actor Relay {
                 }
             }
         } catch {
-            backlog.add(.failure(error), bytes: bytes)
+            if !roots.accept(bytes) { backlog.add(.failure(error), bytes: bytes) }
         }
     }
 
@@ -108,6 +114,9 @@ public actor Relay {
     private func handle(_ message: RPCMessage, _ bytes: [UInt8]) async -> [UInt8]? {
         if let name = message.clientName { identity.update(clientName: name) }
         if let id = message.cancelledID { await subscriptions.remove(.listen(id)) }
+        if findsProject, namedDirectory == nil, let request = roots.request(after: message) {
+            await streams.send(request)
+        }
         guard message.id != nil else { return nil }
         do {
             return try await reply(to: message, bytes)
@@ -132,10 +141,38 @@ public actor Relay {
             return try await subscriptions.listen(request, via: link).map { capabilities.reply(to: request, $0) }
         case "resources/subscribe": try await subscriptions.subscribe(request, via: link)
         case "resources/unsubscribe": await subscriptions.remove(.resource(request.parameters["uri"] ?? .null))
+        case "tools/call" where findsProject: return try await callInProject(request, bytes)
         case "tools/call": return try await call(request, bytes)
         default: return try await link.send(request, bytes, as: identity.agentID)
         }
         return capabilities.reply(to: request, [:])
+    }
+
+    /// Finds the project for each call, because remotes and roots change during a session, and hooks see that at once.
+    private func callInProject(_ request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8] {
+        let given = request.parameters["inputResponses"]
+        let root = try await roots.directory() ?? given?["roots"].flatMap(ClientRoots.directory)
+        let directory = namedDirectory ?? root ?? workingDirectory
+        let removed = last?.directory == directory && access(directory, F_OK) != 0 ? last?.checkout : nil
+        let checkout = removed ?? Checkout(directory)
+        if request.isStateless, request.offersRoots, given == nil, namedDirectory == nil, checkout.gitDirectory == nil {
+            return capabilities.reply(to: request, ClientRoots.inputRequest)
+        }
+        // The imported memories can decide the project.
+        _ = await importing?.value
+        let resolver = ProjectResolver(link)
+        let project = try await resolver.project(of: checkout, to: ServerCapabilities.writes(request) ? .write : .read)
+        let notice = last?.namespace == project.namespace ? nil : try await resolver.notice(for: checkout, project)
+        last = (directory, checkout, project.namespace)
+        await link.use(project: checkout.identity == nil ? nil : project.namespace)
+        return try await adding(notice, to: call(request, bytes), of: request)
+    }
+
+    private func adding(_ notice: String?, to reply: [UInt8], of request: RPCMessage) throws -> [UInt8] {
+        guard let notice, let result = try JSONValue.parse(reply)["result"], let content = result["content"]?.arrayValue
+        else { return reply }
+        let note: JSONValue = ["text": .string("Tell the user: " + notice), "type": "text"]
+        return capabilities.reply(to: request, result.adding("content", .array(content + [note])))
     }
 
     private func call(_ request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8] {
@@ -145,13 +182,7 @@ public actor Relay {
         switch imported {
         case .failed(let failure):
             throw CallFailure("\(failure)\nTell the user. This call was not executed; later calls will be.")
-        case .partial(let notice):
-            let reply = try await JSONValue.parse(call(request, bytes))
-            guard let result = reply["result"], let content = result["content"]?.arrayValue else {
-                return reply.encoded()
-            }
-            let note: JSONValue = ["text": .string("Tell the user: " + notice), "type": "text"]
-            return capabilities.reply(to: request, result.adding("content", .array(content + [note])))
+        case .partial(let notice): return try await adding(notice, to: call(request, bytes), of: request)
         case .complete, nil: break
         }
         if let model, let result = try await ModelTools(model, link, agentID: identity.agentID).result(of: request) {

@@ -18,7 +18,7 @@ struct MCPCommand: ParsableCommand {
             No server is needed. Without endpoints, all your agents share your personal node in $XDG_DATA_HOME/mneme, \
             which starts and stops automatically. 'mneme help mcp serve' shows the options of 'mneme mcp'.
             """,
-        subcommands: [Serve.self, Install.self, Uninstall.self, Hook.self], defaultSubcommand: Serve.self)
+        subcommands: [Serve.self, Install.self, Uninstall.self, Hook.self, Capture.self], defaultSubcommand: Serve.self)
 
     static let profileHelp: ArgumentHelp =
         "Tools to offer: agent has 6, core 7 and full 43; team and all add leases to core and full."
@@ -42,7 +42,7 @@ struct MCPCommand: ParsableCommand {
             var offer = ServerCapabilities()
             offer.profile = profile
             if profile == .agent {
-                offer.project = namespace ?? CallerIdentity.projectNamespace(ofAgentWith: environment)
+                offer.project = namespace
             } else if namespace != nil {
                 throw ValidationError("--namespace needs --profile agent")
             }

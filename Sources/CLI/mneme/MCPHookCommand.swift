@@ -36,31 +36,71 @@ extension MCPCommand {
         private func handle(_ event: JSONValue) async throws {
             let name = event["hook_event_name"]?.stringValue
             guard let (name, action) = client.hookEvents.first(where: { $0.name == name }) else { return }
-            let server = try adoptEntry()
             let directory = (event["workspace_roots"]?.arrayValue?.first ?? event["cwd"])?.stringValue ?? "."
-            guard chdir(directory) == 0 else { throw ToolError("enter \(directory)", errno: errno) }
+            let server = try adoptEntry(in: directory)
             let environment = ProcessInfo.processInfo.environment
-            let project = server.namespace ?? CallerIdentity.projectNamespace(ofAgentWith: environment)
+            // A finished worktree may be gone by now.
+            let candidates = [Checkout.namedDirectory(environment)].compactMap { $0 } + Checkout.ancestry(of: directory)
+            guard candidates.contains(where: { chdir($0) == 0 }) else {
+                throw ToolError("enter \(directory)", errno: errno)
+            }
             if action == .capture {
                 guard let transcript = event["transcript_path"]?.stringValue else { return }
-                return try startCapture(of: transcript, in: project, server)
+                // With capture alone, no hook runs at the start. Nobody sees a message at the end of a session.
+                if name == "Stop", let failure = captureFailure() { respond(to: name, with: nil, notices: [failure]) }
+                return try startCapture(of: Checkout.resolved(transcript, in: directory), server)
             }
             let options = server.client.options(agentID: server.agentId ?? environment["AI_MEMORY_AGENT_ID"])
+            let (project, notices) = try await project(of: server, isStart: action == .list)
             let context = HookContext(try server.destination(), options: options, project: project)
             let prompt = event["prompt"]?.stringValue ?? ""
-            guard let text = try await action == .list ? context.atStart() : context.forPrompt(prompt) else { return }
-            let output: JSONValue =
-                client == .cursor
-                ? ["additional_context": .string(text)]
-                : ["hookSpecificOutput": ["additionalContext": .string(text), "hookEventName": .string(name)]]
-            Console.write(output.text + "\n")
+            let text = try await action == .list ? context.atStart() : context.forPrompt(prompt)
+            respond(to: name, with: text, notices: notices)
+        }
+
+        /// Returns the namespace and, at the start of a conversation, what the user should know.
+        private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notices: [String]) {
+            var (namespace, notices) = (server.namespace ?? "", [String?]())
+            if server.namespace == nil {
+                let resolver = ProjectResolver(try server.destination(), options: server.client.options(agentID: nil))
+                let checkout = Checkout()
+                let project = try await resolver.project(of: checkout, to: .read)
+                namespace = project.namespace
+                if isStart { notices.append(try await resolver.notice(for: checkout, project)) }
+            }
+            if isStart, client.hookEvents.contains(where: { $0.action == .capture }) {
+                notices.append(captureFailure())
+            }
+            return (namespace, notices.compactMap { $0 })
+        }
+
+        private func captureFailure() -> String? {
+            CaptureLog(in: PersonalCommand.node.directory.path).takeFailure().map {
+                "A conversation was not captured: " + $0
+            }
+        }
+
+        /// Gives the text to the agent, and the notices only to the user, because they can concern other projects.
+        private func respond(to event: String, with text: String?, notices: [String]) {
+            var output = JSONObject()
+            if client == .cursor {
+                output["additional_context"] = text.map(JSONValue.string)
+            } else {
+                output["hookSpecificOutput"] = text.map {
+                    ["additionalContext": .string($0), "hookEventName": .string(event)]
+                }
+                if !notices.isEmpty { output["systemMessage"] = .string("Mneme: " + notices.joined(separator: "\n")) }
+            }
+            if !output.isEmpty { Console.write(output.text + "\n") }
         }
 
         /// Takes on the environment of the client's entry, and returns its arguments.
-        private func adoptEntry() throws -> Serve {
+        private func adoptEntry(in directory: String) throws -> Serve {
             let environment = ProcessInfo.processInfo.environment
             let file = ClientFile(client, path: file ?? client.paths(environment)[0])
-            if let (entry, withheld) = try file.startedEntry(environment), entry.intermediary == nil {
+            let started = environment[client == .gemini ? "GEMINI_PROJECT_DIR" : "CLAUDE_PROJECT_DIR"]
+            let directories = [started, directory].compactMap { $0 }
+            if let (entry, withheld) = try file.startedEntry(environment, in: directories), entry.intermediary == nil {
                 for variable in withheld { unsetenv(variable) }
                 for (variable, value) in entry.environment { setenv(variable, value, 1) }
                 if let server = try CommandRoute(entry.arguments).parse() as? Serve { return server }
@@ -69,22 +109,22 @@ extension MCPCommand {
                 "\(file.path) has no entry that starts `mneme mcp`; run: mneme mcp install --client \(client)")
         }
 
-        /// Starts `mneme mine` in a session of its own, so that the client neither waits for it nor ends it.
-        private func startCapture(of transcript: String, in project: String, _ server: Serve) throws {
+        /// Starts the capture in a session of its own, so that the client neither waits for it nor ends it.
+        private func startCapture(of transcript: String, _ server: Serve) throws {
             let directory = PersonalCommand.node.directory
             try directory.prepare()
-            let log = directory.path + "/capture.log"
-            unlink(log)
+            let log = CaptureLog(in: directory.path)
+            log.rotate()
             let options: [(String, String?)] = [
-                ("--namespace", project + "/conversations"), ("--min-messages", "2"), ("--agent-id", server.agentId),
+                ("--namespace", server.namespace), ("--agent-id", server.agentId),
                 ("--endpoints", server.client.endpoints), ("--certs", server.client.certs),
                 // Unlike an agent, a command would otherwise prefer a server on this machine.
                 ("--connection", ClientArguments.areNamed(server.client.endpoints) ? nil : SavedConnections.personal),
             ]
             let words = options.compactMap { flag, value in value.map { "\(flag)=\($0)" } }
             _ = try ChildProcess(
-                executable: SystemText.ownExecutable(), arguments: ["mine", "--redact"] + words + ["--", transcript],
-                outputPath: log, input: STDIN_FILENO)
+                executable: SystemText.ownExecutable(), arguments: ["mcp", "capture"] + words + ["--", transcript],
+                outputPath: log.path, input: STDIN_FILENO)
         }
     }
 }

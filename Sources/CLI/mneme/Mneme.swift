@@ -45,7 +45,8 @@ struct Mneme: AsyncParsableCommand {
             CommandGroup(
                 name: "Setup",
                 subcommands: [
-                    MCPCommand.self, ConnectionCommand.self, ModelCommand.self, PersonalCommand.self,
+                    MCPCommand.self, ProjectCommand.self, ConnectionCommand.self, ModelCommand.self,
+                    PersonalCommand.self,
                     StartCommand.self, DoctorCommand.self,
                     CompletionsCommand.self,
                 ]),

@@ -39,7 +39,7 @@ struct RememberSubcommand: AsyncParsableCommand {
 
     func run() async throws {
         let content = try Input.content(words.joined())
-        let namespace = namespace ?? CallerIdentity.projectNamespace()
+        let namespace = try await client.namespace(namespace)
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         let (result, notes) = try await cluster.rememberWithNotes(
             content: content, namespace: namespace, source: "cli", idempotencyKey: idempotencyKey)

@@ -4,6 +4,7 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyCLI
+import MCPRelay
 
 /// `mneme store` writes one memory and prints the outcome.
 struct StoreSubcommand: AsyncParsableCommand {
@@ -88,10 +89,18 @@ struct StoreSubcommand: AsyncParsableCommand {
         }
     }
 
+    /// In a repository that agents use, the bare name could be the namespace of another project.
+    private func chosenNamespace() async throws -> String {
+        if let namespace { return namespace }
+        let (name, checkout) = (CallerIdentity.defaultNamespace(), Checkout())
+        guard checkout.isKnownProject, checkout.legacyName == name else { return name }
+        return try await client.namespace(nil, orProjectOf: checkout)
+    }
+
     func run() async throws {
         let tier = try MemoryInput.validTier(tier)
         let content = try Input.content(content ?? words.joined())
-        let namespace = namespace ?? CallerIdentity.defaultNamespace()
+        let namespace = try await chosenNamespace()
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         let tagList = (tags ?? "").split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
         var request = StoreRequest(

@@ -5,7 +5,7 @@ import Testing
 /// Runs `mneme mcp install`, its hooks and `mneme connection` as a user would, in an empty home directory.
 @Suite struct InstallEndToEndTests {
     /// Runs a script. `says TEXT COMMAND...` requires the text in the command's output, which is then in `said`.
-    private func shell(_ lines: String, in fixture: ProcessFixture) async throws {
+    func shell(_ lines: String, in fixture: ProcessFixture) async throws {
         let head = """
             for name in $(env | grep -Eo '^(MNEME|XDG|CLAUDE|CODEX|GEMINI|SSH|WSL|VSCODE)_[A-Z_]*'); do unset $name; done
             export HOME="$PWD" MNEME_EMBEDDINGS=off MNEME_IDLE_SECONDS=20

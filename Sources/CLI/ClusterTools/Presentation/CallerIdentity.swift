@@ -44,29 +44,11 @@ public enum CallerIdentity {
 
     /// Returns the name of the git repository, else the name of the working directory, else `global`.
     public static func defaultNamespace() -> String {
-        remoteName(in: ".") ?? name(ofDirectory: FileManager.default.currentDirectoryPath) ?? "global"
+        git(["remote", "get-url", "origin"], in: ".").flatMap(name(ofRemote:)) ?? name(
+            ofDirectory: FileManager.default.currentDirectoryPath) ?? "global"
     }
 
-    /// Returns the namespace of the project that contains a directory. Unlike `defaultNamespace`, it is the same in all
-    /// subdirectories of a repository without a remote, and `global` in the home directory.
-    public static func projectNamespace(of directory: String = FileManager.default.currentDirectoryPath) -> String {
-        func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
-        let home = ProcessInfo.processInfo.environment["HOME"].map(resolved)
-        let top = git(["rev-parse", "--show-toplevel"], in: directory).map(resolved)
-        // A repository of configuration files in the home directory does not make all directories one project.
-        if let top, top != home { return remoteName(in: top) ?? name(ofDirectory: top) ?? "global" }
-        return resolved(directory) == home ? "global" : name(ofDirectory: resolved(directory)) ?? "global"
-    }
-
-    /// Returns the namespace of an agent's project. Some clients start their servers outside of it.
-    public static func projectNamespace(ofAgentWith environment: [String: String]) -> String {
-        let named = ["MNEME_PROJECT_DIR", "CLAUDE_PROJECT_DIR"].compactMap { environment[$0] }
-        // A client may pass on a placeholder, such as `${workspaceFolder}`, that it could not expand.
-        return projectNamespace(of: named.first { $0.hasPrefix("/") } ?? FileManager.default.currentDirectoryPath)
-    }
-
-    private static func remoteName(in directory: String) -> String? {
-        guard let url = git(["remote", "get-url", "origin"], in: directory) else { return nil }
+    package static func name(ofRemote url: String) -> String? {
         // `git clone . copy` leaves a remote that ends in `/.`.
         let parts: [Substring] = url.split(whereSeparator: { "/:\\".contains($0) })
         var name = parts.last(where: { $0 != "." }).map(String.init) ?? ""
@@ -75,12 +57,12 @@ public enum CallerIdentity {
         return ["", ".", ".."].contains(name) ? nil : name
     }
 
-    private static func name(ofDirectory path: String) -> String? {
+    package static func name(ofDirectory path: String) -> String? {
         // A namespace cannot contain whitespace.
         path.split(separator: "/").last?.split(whereSeparator: \.isWhitespace).joined(separator: "-")
     }
 
-    private static func git(_ arguments: [String], in directory: String) -> String? {
+    package static func git(_ arguments: [String], in directory: String) -> String? {
         CommandCapture.output(of: "git", ["-C", directory] + arguments, bytesMax: 4096).map {
             String(decoding: $0, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
         }

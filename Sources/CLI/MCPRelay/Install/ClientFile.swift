@@ -14,6 +14,24 @@ public struct ClientFile {
         case hooks(HookSet?)
     }
 
+    /// The content of a file. Values are parsed on demand, because hooks read large files for every prompt.
+    struct Settings {
+        let path: String
+        let entry: JSONValue?
+        /// Nil for TOML.
+        fileprivate let json: JSONConfigEditor?
+        fileprivate var parent: ClosedRange<Int>?
+
+        func section(_ keys: [String]) -> Self? {
+            json?.value(at: keys, in: parent).map { Self(path: path, entry: nil, json: json, parent: $0) }
+        }
+
+        func value(_ keys: [String]) throws(ToolError) -> JSONValue? {
+            guard let json, let range = json.value(at: keys, in: parent) else { return nil }
+            do { return try json.parsed(range) } catch { throw ToolError("\(path): \(error)") }
+        }
+    }
+
     private let client: AgentClient
     private let file: SettingsFile
 
@@ -28,23 +46,33 @@ public struct ClientFile {
     public func entry() throws(ToolError) -> ServerEntry? { try entry(in: file.read()) }
 
     /// Returns Mneme's entry as the client starts it, with its placeholders expanded.
-    /// - Parameter environment: The client's environment.
+    /// - Parameters:
+    ///   - environment: The client's environment.
+    ///   - directories: Where the client works.
     /// - Returns: The entry, and the variables that the client does not pass on to it; or nil if the file has no entry.
+    /// - Throws: if the client does not use this entry in those directories.
     public func startedEntry(
-        _ environment: [String: String]
-    ) throws(ToolError) -> (entry: ServerEntry, withheld: [String])? {
-        guard let value = try entryValue(in: file.read()) else { return nil }
+        _ environment: [String: String], in directories: [String]
+    ) throws -> (entry: ServerEntry, withheld: [String])? {
+        let settings = try settings()
+        guard let value = settings.entry else { return nil }
+        let starts = directories.map { Checkout.resolved($0) }
+        try ClientOverrides(client: client, own: settings, entry: value, starts: starts, environment: environment)
+            .check()
         var entry = ServerEntry(value)
         guard client != .codex else {
             let forwarded = value["env_vars"]?.arrayValue?.compactMap(\.stringValue) ?? []
-            return (
-                entry, (ServerEntry.storeVariables + [SavedConnections.variable]).filter { !forwarded.contains($0) }
-            )
+            let others = [SavedConnections.variable, "AI_MEMORY_AGENT_ID"] + Checkout.directoryVariables
+            return (entry, (ServerEntry.storeVariables + others).filter { !forwarded.contains($0) })
         }
         entry.arguments = entry.arguments.map { client.expanding($0, environment) }
         entry.environment = entry.environment.mapValues { client.expanding($0, environment) }
-        return (entry, [])
+        // Gemini CLI withholds such variables from servers, but not from hooks.
+        let secret = ServerEntry.storeVariables.filter { $0.contains("KEY") || $0.contains("CERT") }
+        return (entry, client == .gemini ? secret : [])
     }
+
+    func settings() throws(ToolError) -> Settings { try settings(in: file.read()) }
 
     /// Returns what Mneme's hooks in this file do.
     public func hookActions() throws(ToolError) -> Set<HookAction> {
@@ -92,15 +120,18 @@ public struct ClientFile {
     }
 
     func entry(in content: [UInt8]) throws(ToolError) -> ServerEntry? {
-        try entryValue(in: content).map { ServerEntry($0) }
+        try settings(in: content).entry.map { ServerEntry($0) }
     }
 
-    private func entryValue(in content: [UInt8]) throws(ToolError) -> JSONValue? {
+    private func settings(in content: [UInt8]) throws(ToolError) -> Settings {
         let bytes = Self.text(of: content)
         do throws(ToolError) {
             guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
-            return try client == .codex
-                ? TOMLConfigEditor(bytes, lineEnd: "\n").entry() : json(bytes, section: serversSection).entry()
+            if client == .codex {
+                return Settings(path: path, entry: try TOMLConfigEditor(bytes, lineEnd: "\n").entry(), json: nil)
+            }
+            let editor = json(bytes, section: serversSection)
+            return Settings(path: path, entry: try editor.entry(), json: editor)
         } catch {
             throw ToolError("\(path) was not changed: \(error)")
         }

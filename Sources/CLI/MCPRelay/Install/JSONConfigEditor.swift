@@ -42,10 +42,14 @@ struct JSONConfigEditor {
     /// Returns Mneme's entry. Only the entry is validated, because hooks read it for every prompt.
     func entry() throws(ToolError) -> JSONValue? {
         guard let entry = value(at: [section, ServerEntry.name]), isObject(entry) else { return nil }
-        let plain = entry.filter { !isTrailingComma(at: $0) }.flatMap { bytes[tokens[$0].range] }
+        return try parsed(entry)
+    }
+
+    func parsed(_ value: ClosedRange<Int>) throws(ToolError) -> JSONValue {
+        let plain = value.filter { !isTrailingComma(at: $0) }.flatMap { bytes[tokens[$0].range] }
         do { return try JSONValue.parse(plain) } catch {
             try check()
-            throw ToolError("the entry `\(ServerEntry.name)` is not valid JSON: \(error)")
+            throw ToolError("it is not valid JSON: \(error)")
         }
     }
 

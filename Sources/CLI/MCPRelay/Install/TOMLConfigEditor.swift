@@ -16,7 +16,7 @@ struct TOMLConfigEditor {
         self.lineEnd = lineEnd
     }
 
-    /// Returns the strings of Mneme's entry in the form that JSON files have, or nil if there is no entry.
+    /// Returns the strings and `enabled` of Mneme's entry in the form that JSON files have, or nil if there is no entry.
     func entry() throws(ToolError) -> JSONValue? {
         let (_, offset, existing) = try split()
         guard offset != nil else { return nil }
@@ -24,6 +24,9 @@ struct TOMLConfigEditor {
         for statement in existing.settings {
             let (name, values) = (Self.name(in: statement), try strings(in: statement))
             entry[name] = name == "args" || name == "env_vars" ? .array(values) : values.first
+            if name == "enabled" {
+                entry[name] = .bool(statement.prefix { $0 != UInt8(ascii: "#") }.contains("true".utf8))
+            }
         }
         for statement in existing.variables { variables[Self.name(in: statement)] = try strings(in: statement).first }
         entry["env"] = .object(variables)

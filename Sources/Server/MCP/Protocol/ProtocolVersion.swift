@@ -36,6 +36,11 @@ extension RPCMessage {
         (method == "initialize" ? parameters["clientInfo"] : meta("clientInfo"))?["name"]?.stringValue
     }
 
+    /// Whether this message says that the client can list its roots.
+    public var offersRoots: Bool {
+        (method == "initialize" ? parameters["capabilities"] : meta("clientCapabilities"))?["roots"]?.objectValue != nil
+    }
+
     var unknownMethod: RPCError { RPCError(.unknownMethod, "method not found: \(method.prefix(128))") }
 
     /// Checks the fields that the request's protocol version requires.

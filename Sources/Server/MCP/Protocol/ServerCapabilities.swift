@@ -84,7 +84,8 @@ public struct ServerCapabilities: Sendable {
     public func reply(to request: RPCMessage, _ result: JSONValue) -> [UInt8] {
         guard request.isStateless else { return RPCMessage.reply(id: request.id, "result", result) }
         let meta = (result["_meta"] ?? [:]).adding(ProtocolVersion.metaPrefix + "serverInfo", serverInfo)
-        var result = result.adding("resultType", "complete").adding("_meta", meta)
+        let type = result["resultType"] ?? "complete"
+        var result = result.adding("resultType", type).adding("_meta", meta)
         if let milliseconds = Self.cacheMilliseconds[request.method] {
             result = result.adding("ttlMs", .count(milliseconds)).adding("cacheScope", "private")
         }

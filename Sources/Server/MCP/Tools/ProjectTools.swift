@@ -44,7 +44,10 @@ enum ProjectTools {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let memory):
             let verb = memory.isNew ? "Remembered" : "Already remembered"
-            let answer = "\(verb) as \(MemoryLines.shortID(memory.id)) in \(project)."
+            var answer = "\(verb) as \(MemoryLines.shortID(memory.id)) in \(project)."
+            if call.project == nil, call.name("namespace") == nil {
+                answer += "\nWarning: no project is open, so every project sees this. To limit it, give namespace."
+            }
             // Models fill in names such as `project` or `user`, and would never see the memory again.
             let own = call.project ?? "global"
             let isSeen = project == "global" || (own + "/").hasPrefix(project + "/")

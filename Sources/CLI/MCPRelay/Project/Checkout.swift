@@ -1,0 +1,143 @@
+import ClusterTools
+import Foundation
+import PersonalNode
+import Posix
+
+/// What a directory and its Git repository say about their project.
+public struct Checkout: Sendable {
+    static let directoryVariables = ["MNEME_PROJECT_DIR", "CLAUDE_PROJECT_DIR"]
+    private static let localClonesMax = 4
+    private static let identitiesMax = 8
+
+    /// The main worktree, or the directory itself outside a repository.
+    public let root: String
+    /// Nil in the home directory and in `/`, which belong to no project.
+    public private(set) var identity: ProjectIdentity?
+    /// The value of `git config mneme.project`.
+    private(set) var configuredNamespace: String?
+    /// The namespace that release 0.2.0 uses in this directory.
+    public private(set) var legacyName: String?
+    private(set) var gitDirectory: String?
+
+    public init(_ directory: String = ".") {
+        self.init(Self.resolved(directory), clones: Self.localClonesMax)
+        guard let named = identity, named.name.lowercased() == "global" else { return }
+        identity?.name = "global" + named.qualifier
+    }
+
+    private init(_ directory: String, clones: Int) {
+        let paths = Self.git(["rev-parse", "--show-toplevel", "--git-dir", "--git-common-dir"], in: directory)
+            .map { Self.resolved($0, in: directory) }
+        // A repository of configuration files in the home directory does not make all directories one project.
+        guard paths.count == 3, paths[0] != Self.home else {
+            root = directory
+            identity = Self.identity(ofPath: directory)
+            return
+        }
+        let (top, common) = (paths[0], URL(fileURLWithPath: paths[2]))
+        let main = common.lastPathComponent.hasPrefix(".") ? common.deletingLastPathComponent() : common
+        root = paths[1] == paths[2] || main.path == Self.home ? top : main.path
+        gitDirectory = common.path
+        configuredNamespace = Self.git(["config", "mneme.project"], in: top).first
+        let origin = Self.git(["remote", "get-url", "origin"], in: top).first
+        legacyName = origin.flatMap(CallerIdentity.name(ofRemote:)) ?? CallerIdentity.name(ofDirectory: top)
+        identity = Self.identity(ofPath: root)
+        guard let url = origin ?? Self.onlyRemote(in: top), let name = CallerIdentity.name(ofRemote: url) else {
+            return
+        }
+        if let remote = ProjectIdentity(name: name, url: url) {
+            identity = remote
+            return
+        }
+        var source = Self.resolved(String(url.trimmingPrefix("file://")), in: root)
+        if source.hasSuffix("/.git") { source.removeLast(5) }
+        if clones > 0, access(source + "/.git", F_OK) == 0 {
+            identity = Self(source, clones: clones - 1).identity ?? identity
+        } else if let bare = Self.identity(ofPath: source) {
+            identity = ProjectIdentity(name: name, address: bare.address)
+        }
+    }
+
+    /// Returns the directory that a client names as the project, because some start their servers outside of it.
+    public static func namedDirectory(_ environment: [String: String]) -> String? {
+        // A client may pass on a placeholder, such as `${workspaceFolder}`, that it could not expand.
+        directoryVariables.compactMap { environment[$0] }.first { $0.hasPrefix("/") }
+    }
+
+    /// Returns a directory and its ancestors, nearest first.
+    public static func ancestry(of directory: String) -> [String] {
+        let parts = resolved(directory).split(separator: "/")
+        return (0...parts.count).reversed().map { "/" + parts.prefix($0).joined(separator: "/") }
+    }
+
+    /// Whether the repository has been used as a project, or names one.
+    public var isKnownProject: Bool { configuredNamespace != nil || !recordedIdentities.isEmpty }
+
+    /// The identities from before the repository was moved or got its remote, newest first.
+    var earlierIdentities: [ProjectIdentity] {
+        let recorded = recordedIdentities
+        return (recorded + [Self.identity(ofPath: root)].compactMap { $0 }.filter { !recorded.contains($0) })
+            .filter { $0 != identity }
+    }
+
+    /// Returns whether an earlier identity is a path that no other repository, such as the source of a clone, has.
+    func hasLeft(_ earlier: ProjectIdentity) -> Bool {
+        let path = earlier.address.hasPrefix("~") ? Self.home + earlier.address.dropFirst() : earlier.address
+        return !earlier.isRemote && (path == root || access(path, F_OK) != 0)
+    }
+
+    /// Notes the identity in the Git directory, so that the project is recognized after a change.
+    func recordIdentity() {
+        let recorded = recordedIdentities
+        guard let identity, recorded.first != identity, let (path, heading) = identityFile else { return }
+        let all = ([identity] + recorded.filter { $0 != identity }).prefix(Self.identitiesMax)
+        let text = heading + all.map { "\($0.name) \($0.address)\n" }.joined()
+        // A repository that cannot be written to cannot get another remote either.
+        try? text.write(toFile: path, atomically: true, encoding: .utf8)
+    }
+
+    /// Returns whether the directory is older than a Unix time, or its file system does not tell.
+    func existed(at seconds: Double) -> Bool {
+        // Swift's Glibc has no `statx`.
+        let output = CommandCapture.output(of: "stat", ["-c", "%.3W", root], bytesMax: 64) ?? []
+        return Double(String(decoding: output.dropLast(), as: UTF8.self).replacing(",", with: ".")) ?? 0 <= seconds
+    }
+
+    /// The heading has the inode of the Git directory, so that a copy of the repository does not inherit the file.
+    private var identityFile: (path: String, heading: String)? {
+        var status = stat()
+        guard let gitDirectory, stat(gitDirectory, &status) == 0 else { return nil }
+        return (gitDirectory + "/mneme-identities", "inode \(status.st_ino)\n")
+    }
+
+    private var recordedIdentities: [ProjectIdentity] {
+        guard let (path, heading) = identityFile, let content = FileManager.default.contents(atPath: path),
+            content.starts(with: heading.utf8)
+        else { return [] }
+        return String(decoding: content, as: UTF8.self).split(separator: "\n").dropFirst().compactMap { line in
+            let words = line.split(separator: " ", maxSplits: 1).map(String.init)
+            return words.count == 2 ? ProjectIdentity(name: words[0], address: words[1]) : nil
+        }
+    }
+
+    static let home = resolved(PersonalDirectory.home(ProcessInfo.processInfo.environment))
+
+    /// Returns an absolute path without symbolic links.
+    public static func resolved(_ path: String, in directory: String = ".") -> String {
+        URL(fileURLWithPath: path.hasPrefix("/") ? path : directory + "/" + path).resolvingSymlinksInPath().path
+    }
+
+    private static func identity(ofPath path: String) -> ProjectIdentity? {
+        guard path != home, let name = CallerIdentity.name(ofDirectory: path) else { return nil }
+        return ProjectIdentity(name: name, address: path.hasPrefix(home + "/") ? "~" + path.trimmingPrefix(home) : path)
+    }
+
+    private static func onlyRemote(in directory: String) -> String? {
+        let names = git(["remote"], in: directory)
+        return names.count == 1 ? git(["remote", "get-url", "--", names[0]], in: directory).first : nil
+    }
+
+    private static func git(_ arguments: [String], in directory: String) -> [String] {
+        CallerIdentity.git(arguments, in: directory)?.split(separator: "\n").map(String.init) ?? []
+    }
+}

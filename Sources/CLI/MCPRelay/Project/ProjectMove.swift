@@ -1,0 +1,64 @@
+import Client
+import JSON
+import Posix
+
+/// Moves memories to another namespace with ordinary updates, so that ids, links, history and policies all hold.
+public struct ProjectMove {
+    /// One memory to move.
+    public struct Step: Sendable {
+        public let id: String
+        public let title: String
+        public let target: String
+        let updatedAt: String
+    }
+
+    private let client: MemoryClient
+
+    public init(_ client: MemoryClient) { self.client = client }
+
+    /// Lists the memories in and below `source`. The oldest is first, so that the updates keep their order.
+    /// - Parameter prefixes: The ids to move, or their prefixes. Empty means all.
+    public func plan(from source: String, to target: String, prefixes: [String]) async throws -> [Step] {
+        var (steps, cursor) = ([Step](), "")
+        let path = "/api/v1/memories?subtree=true&limit=200&namespace=\(QueryString.percentEncoded(source))&cursor="
+        repeat {
+            let page = try await client.document("GET", path + QueryString.percentEncoded(cursor))
+            for memory in page["memories"]?.arrayValue?.compactMap(MemoryRecord.init) ?? [] {
+                let rest = memory.namespace.trimmingPrefix(source)
+                let hasArrived = target.hasPrefix(source + "/") && (memory.namespace + "/").hasPrefix(target + "/")
+                // `SOURCE/@…` is a project of its own.
+                guard !hasArrived, !rest.hasPrefix("/@") else { continue }
+                steps.append(
+                    Step(id: memory.id, title: memory.title, target: target + rest, updatedAt: memory.updatedAt))
+            }
+            cursor = page["next"]?.stringValue ?? ""
+        } while !cursor.isEmpty
+        let chosen = try Set(
+            prefixes.map { prefix in
+                let ids = steps.map(\.id).filter { $0.hasPrefix(prefix) }
+                if ids.contains(prefix) { return prefix }
+                guard ids.count == 1 else {
+                    throw ToolError("\(ids.count) memories in \(source) match the id '\(prefix)'; nothing was moved")
+                }
+                return ids[0]
+            })
+        return steps.filter { chosen.isEmpty || chosen.contains($0.id) }.sorted { $0.updatedAt < $1.updatedAt }
+    }
+
+    /// Moves one memory. If its title is in use at the target, the start of its id is appended.
+    /// - Returns: Why the memory has not moved, or nil if it has.
+    public func perform(_ step: Step) async throws -> String? {
+        var conflict: String?
+        for title in [nil, "\(step.title) (\(step.id.prefix(8)))"] {
+            do {
+                let result = try await client.update(id: step.id, UpdateRequest(title: title, namespace: step.target))
+                return result == .notFound ? "it no longer exists" : nil
+            } catch {
+                guard case .refused(_, let status, let message) = error, status < 500 else { throw error }
+                guard status == 409 else { return message }
+                conflict = message
+            }
+        }
+        return conflict
+    }
+}

@@ -1,0 +1,181 @@
+import Testing
+
+/// Follows repositories through the tools, hooks and commands, in an empty home directory.
+@Suite struct ProjectEndToEndTests {
+    private static let functions = #"""
+        repo() { git init -q "$1"; git -C "$1" -c user.name=a -c user.email=a@b commit -q --allow-empty -m first
+          test -z "$2" || git -C "$1" remote add origin "$2"; }
+        at() { (cd "$1"; shift; "$@"); }
+        call() { echo '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"'$1'","arguments":{'"$2"'}'"$3"'}}'; }
+        agent() { mneme mcp --profile agent; }
+        keep() { call remember "\"text\":\"$2\"" | at "$1" agent; }
+        list() { call list | at "$1" agent; }
+        hook() { echo '{"hook_event_name":"'${3:-SessionStart}'","cwd":"'$HOME/$2'","transcript_path":"'$HOME'/s.jsonl"}' |
+          mneme mcp hook --timeout 60 --client $1; }
+
+        """#
+
+    private func shell(_ lines: String, hasServer: Bool = false) async throws {
+        try await ProcessFixture.run { fixture in
+            if hasServer { try await fixture.startNode(1) }
+            try await InstallEndToEndTests().shell("server=\(fixture.http(1))\n" + Self.functions + lines, in: fixture)
+        }
+    }
+
+    @Test func `projects of one name are apart`() async throws {
+        try await shell(
+            """
+            repo a git@git.test:acme/backend.git; repo b git@git.test:globex/backend.git; mkdir -p c/backend
+            says 'in backend[.]' keep a Tuesdays; says 'backend@globex.*git config' keep b Fridays
+            at b mneme store -T t -c Sundays; says Tuesdays list a; lacks 'Fridays\\|Sundays' said
+            mneme mcp install --client claude; says Fridays hook claude b; lacks Tuesdays said
+            says Nothing list c/backend; says 'registered for git.test/globex/backend' at b mneme project
+            git -C b config mneme.project backend; says Tuesdays list b
+            """)
+    }
+
+    @Test func `a repository named global keeps its memories to itself`() async throws {
+        try await shell("repo Global; repo a; keep Global Tuesdays; says Tuesdays list Global; says Nothing list a")
+    }
+
+    @Test func `all forms of a remote are one project`() async throws {
+        try await shell(
+            """
+            repo a git@git.test:Acme/Shop.git; keep a Tuesdays
+            for url in https://me:secret@git.test/acme/shop/ ssh://git@ssh.git.test:443/ACME/SHOP work:acme/shop; do
+              rm -rf b; repo b $url; says Tuesdays list b
+            done
+            says git.test/acme/shop mneme records get shop mneme.project; lacks secret said
+            repo c https://other.test/acme/shop; says Nothing list c
+            """)
+    }
+
+    @Test func `worktrees and local clones share the memories of a repository without a remote`() async throws {
+        try await shell(
+            """
+            repo shop; git -C shop worktree add -q ../feature; keep feature Tuesdays; says Tuesdays list shop
+            git clone -q shop copy; says Tuesdays list copy
+            git -C shop worktree add -q ../old; mneme remember -n old Fridays
+            says 'Fridays.*project move old shop' list old; mneme project move old shop; says Tuesdays list old
+            """)
+    }
+
+    @Test func `memories follow a repository, and can move to its new name`() async throws {
+        try await shell(
+            """
+            repo proto; keep proto Tuesdays; mv proto a; says Tuesdays list a
+            git -C a remote add origin git@git.test:acme/rocket.git; says Tuesdays list a
+            git -C a remote rename origin hub; says Tuesdays list a
+            repo clone https://git.test/acme/rocket; says Tuesdays list clone; repo proto; says Nothing list proto
+            cp -r a copy; git -C copy remote set-url hub git@git.test:acme/other; says Nothing list copy
+            for name in proto rocket; do mneme store -n $name/conversations -T same -c "of $name"; done
+            says 'nothing was moved' mneme project move proto rocket unknown
+            says 'would move 2' mneme project move proto rocket --dry-run
+            says 'moved 2 of 2' at a mneme project move proto rocket
+            says 'project: *rocket' at clone mneme project; says Tuesdays list clone
+            says 'of proto' mneme list -n rocket/conversations --json; grep 'of rocket' said
+            git -C a remote set-url hub git@git.test:globex/rocket; says 'Nothing.*mneme.project rocket' list a
+            """)
+    }
+
+    @Test func `memories of an earlier release stay with the directories that had them`() async throws {
+        try await shell(
+            """
+            repo a git@git.test:acme/backend; repo b git@git.test:globex/backend; mneme remember -n backend Earlier
+            says Earlier list a; says Earlier list b; keep a Tuesdays; keep b Fridays
+            says Earlier list a; lacks Fridays said; says Earlier list b; lacks Tuesdays said
+            """)
+    }
+
+    @Test func `a root names the project, and remember warns without one`() async throws {
+        try await shell(
+            #"""
+            repo 'my shop'; keep 'my shop' Tuesdays; roots='{"roots":[{"uri":"file://'$HOME'/my%20shop"}]}'
+            { echo '{"jsonrpc":"2.0","id":0,"method":"initialize","params":{"capabilities":{"roots":{}}}}'; call list
+              until grep -qs 'roots/list\|Nothing' out; do sleep 0.05; done
+              echo '{"jsonrpc":"2.0","id":"mneme-roots-1","result":'$roots'}'; } | agent > out
+            grep Tuesdays out; lacks error out
+            prefix=io.modelcontextprotocol
+            meta=',"_meta":{"'$prefix'/protocolVersion":"2026-07-28","'$prefix'/clientCapabilities":{"roots":{}}}'
+            call list '' "$meta" | says input_required agent
+            call list '' "$meta"',"inputResponses":{"roots":'$roots'}' | says Tuesdays agent
+            says 'every project' keep . Fridays
+            """#)
+    }
+
+    @Test func `a hook works after its directory was removed`() async throws {
+        try await shell(
+            """
+            repo shop; keep shop Tuesdays; mneme mcp install --client claude; says Tuesdays hook claude shop/gone/too
+            export CLAUDE_PROJECT_DIR=$HOME/shop; says Tuesdays hook claude gone
+            """)
+    }
+
+    @Test(arguments: ["claude", "codex", "cursor", "gemini"])
+    func `a hook does nothing where its entry is replaced or disabled`(client: String) async throws {
+        try await shell(
+            #"""
+            repo shop; mkdir shop/src; keep shop Tuesdays; mneme mcp install --client \#(client)
+            start() { hook \#(client) shop/src \#(client == "cursor" ? "sessionStart" : ""); }
+            stops() { mkdir -p $(dirname $1); touch $1; cp $1 before; echo "$2" > $1
+              says 'did nothing' start; grep -F "$1" said; mv before $1; }
+            other='{"mcpServers":{"mneme":{"command":"mneme","args":["mcp","--namespace=other"]}}}'
+            case \#(client) in
+            claude)
+              stops shop/.mcp.json "$other"; stops shop/.mcp.json '{"mcpServers":'
+              for scope in "$other" '{"disabledMcpServers":["mneme"]}'; do
+                stops .claude.json "{\"projects\":{\"$HOME/shop\":$scope},$(tail -c +2 .claude.json)"
+              done
+              stops shop/.claude/settings.json '{"deniedMcpServers":[{"serverName":"mneme"}]}'
+              cp .claude.json shop/.mcp.json;;
+            codex)
+              stops .codex/config.toml "$(sed '1a enabled = false # was true' .codex/config.toml)"
+              stops shop/.codex/config.toml '[mcp_servers.mneme.env]'
+              stops shop/.codex/config.toml 'mcp_servers.mneme.enabled = false'
+              sed -i '1a enabled = true' .codex/config.toml;;
+            cursor)
+              stops shop/.cursor/mcp.json "$other"
+              stops .cursor/projects/$(printf %s ${HOME#/}/shop | tr -cs A-Za-z0-9 -)/mcp-disabled.json '["mneme"]';;
+            gemini)
+              for text in "$other" '{"mcp":{"excluded":["Mneme"]}}' '{"mcp":{"allowed":["other"]}}'; do
+                stops shop/.gemini/settings.json "$text"
+              done
+              stops .gemini/mcp-server-enablement.json '{"mneme":{"enabled":false}}'
+              stops .gemini/trustedFolders.json "{\"$HOME/shop\":\"DO_NOT_TRUST\"}";;
+            esac
+            says Tuesdays start
+            """#)
+    }
+
+    private static let narrowKey = """
+        admin=$(mneme keys create --endpoints $server --agent ada --may admin)
+        mneme remember --endpoints $server --api-key $admin -n global Secret
+        mneme keys create --endpoints $server --api-key $admin --agent bob --may write --in shop > key
+        mneme connection add team --endpoints $server --api-key-file key --use
+        repo shop git@git.test:acme/shop; repo fork git@git.test:bob/shop; mneme remember -n shop Earlier
+        keep shop Tuesdays; says Tuesdays list fork; mkdir -p unpacked/shop; says Tuesdays list unpacked/shop
+
+        """
+
+    @Test func `a Gemini hook ignores the key in the shell`() async throws {
+        let lines = """
+            mneme mcp install --client gemini; export MNEME_API_KEY=$admin
+            says Tuesdays hook gemini shop; lacks Secret said
+            """
+        try await shell(Self.narrowKey + lines, hasServer: true)
+    }
+
+    @Test func `the next hook reports a capture that the key denies`() async throws {
+        let lines = """
+            mneme mcp install --client claude --capture
+            for text in one two; do echo '{"sessionId":"s","message":{"role":"user","content":"'$text'"}}'; done > s.jsonl
+            hook claude shop Stop
+            for event in Stop SessionStart; do
+              until grep -s '^Error' .local/share/mneme/capture.log; do sleep 0.1; done
+              says 'systemMessage.*not captured.*shop/conversations' hook claude shop $event
+            done
+            says Tuesdays hook claude shop; lacks systemMessage said
+            """
+        try await shell(Self.narrowKey + lines, hasServer: true)
+    }
+}
