@@ -159,6 +159,28 @@ import Testing
         expectSame(await node.expect(200, "GET /api/v2/audit?id=\(red)", by: "red")["count"], 20)
     }
 
+    @Test func `the total limit takes the oldest texts of the largest namespaces`() async {
+        await node.expect(400, "PUT /api/v2/retention", "{'history_bytes':-1}", by: "root")
+        await node.expect(403, "PUT /api/v2/retention", "{'history_bytes':0}", by: "red")
+        await node.expect(200, "PUT /api/v2/retention", "{'history_bytes':2500}", by: "root")
+        let limits = await node.expect(200, "PUT /api/v2/retention", "{'history_secs':600}", by: "root")
+        expectSame(limits["history_bytes"], 2500)
+        let blue = await store("t", "first", in: "blue", by: "blue")
+        _ = await store("t", "second", in: "blue", by: "blue")
+        var red = ""
+        for round in 0..<20 { red = await store("t", "\(round) " + String(repeating: "x", count: 700)) }
+        expectSame(values("content", await history(blue, by: "blue")), ["second", "first"])
+        expectSame(values("content", await history(red)).map { String($0.prefix(2)) }, ["19", "18", "17"])
+    }
+
+    @Test(arguments: ["history_secs", "namespace_bytes", "history_bytes"])
+    func `a lowered limit has dropped every text when the request returns`(limit: String) async {
+        var id = ""
+        for round in 0..<1_010 { id = await store("t", "\(round)") }
+        await node.expect(200, "PUT /api/v2/retention", "{'\(limit)':0}", by: "root")
+        expectSame(values("content", await history(id)), ["1009"])
+    }
+
     @Test func `a deletion removes the text from requests and aliases, and a purge from the history`() async {
         let entity = await node.expect(
             201, "POST entities", "{'canonical_name':'Ada','namespace':'red','aliases':['ada@secret.example']}",

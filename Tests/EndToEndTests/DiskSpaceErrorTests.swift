@@ -22,7 +22,7 @@ import Testing
             let leader = try await real.leader()
             let low = (leader + 1) % 3
             try await real.client.writeLarge(0..<1, to: low)
-            try disks[low].resize(mebibytes: 18)
+            try disks[low].resize(mebibytes: 15)
             try await until("the follower is low on disk space", seconds: 60) {
                 try await real.client.storage(of: low)["problems"]?.text.contains("nearly full") == true
             }

@@ -122,11 +122,10 @@ struct SmallDisk {
     }
 
     @Test func `a node starts on a disk that is too small and reports how much space it needs`() async throws {
-        try await SmallDisk.with(mebibytes: 18) { disk, outputs in
+        try await SmallDisk.with(mebibytes: 15) { disk, outputs in
             let node = try await SingleNode.start(
                 data: disk.path + "/data", output: outputs + "/small.log", ["--segment-bytes", "16777216"])
-            // The spare segment files take up to 12 MiB, which leaves less than the low watermark of 8 MiB free. The
-            // reported requirement includes the spares that are still missing.
+            // The spare segment files take up to 12 MiB, which leaves less than half the low watermark free.
             let deadline = ContinuousClock.now + .seconds(30)
             var reply = try await put([1], node)
             while reply.status == 200, ContinuousClock.now < deadline {
@@ -134,8 +133,9 @@ struct SmallDisk {
                 reply = try await put([1], node)
             }
             let output = String(decoding: Array(reply.body.readableBytesView), as: UTF8.self)
-            let requirement = /[0-9]+ MiB free, (13|17|21) MiB needed/
+            let requirement = /[0-9]+ MiB free, (7|9|11|15) MiB needed/
             #expect(reply.status == 503 && output.contains(requirement), "\(reply.status) \(output)")
+            try await until("the log is short of space") { node.process.text.contains("too little free space") }
             await node.stop()
             let log = node.process.text
             #expect(log.contains("/data/log has too little free space for new writes: "), "\(log)")

@@ -43,6 +43,15 @@ import Testing
         #expect(try !test.read { reader throws(StoreError) in try reader.changes(after: page.last, limit: 10) }.hasGap)
     }
 
+    @Test(arguments: [true, false])
+    func `only a store without earlier writes gets a total limit by default`(wasUsed: Bool) throws {
+        try test.raise(to: FeatureLevel.fleet)
+        if wasUsed { try test.apply(.store(storing("a"))) }
+        try test.raise(to: FeatureLevel.max)
+        let limits = try test.read { reader throws(StoreError) in try reader.retention() }
+        #expect(limits.textBytes == (wasUsed ? Retention.unlimitedBytes : 1 << 30))
+    }
+
     @Test func `a decided request ends by age, counted from the upgrade at the earliest`() throws {
         try test.raise(to: FeatureLevel.mergeAndAuthFixes)
         try test.apply(.store(storing("rules", metadata: #"{"governance":{"write":"approve"}}"#)))

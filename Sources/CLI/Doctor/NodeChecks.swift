@@ -15,7 +15,7 @@ enum NodeChecks {
         case .success(let report):
             let status = report.document
             let groups: [[Finding]] = [
-                [raftStatus(report)], shard(status["shard"]), disk(status["storage"]),
+                [raftStatus(report)], shard(status["shard"]), disk(status["storage"], DatabaseContents(probe.contents)),
                 clock(status["clock"], leadSeconds: probe.clockLeadSeconds),
                 keys(status["keys"]), transport(report), certificates(status["tls"]),
                 ModelChecks.findings(of: probe.model ?? status["model"]),
@@ -87,12 +87,18 @@ enum NodeChecks {
         return .ok(.node, "\(report.role) at index \(report.appliedIndex), up for \(uptime)")
     }
 
-    private static func disk(_ storage: JSONValue?) -> [Finding] {
+    private static func disk(_ storage: JSONValue?, _ contents: DatabaseContents?) -> [Finding] {
         guard let storage, let free = storage["free_bytes"]?.integerValue else { return [] }
         func bounded(_ value: Int?) -> Int { min(max(0, value ?? 0), 1 << 60) }
-        let space = DirectoryChecks.freeSpace(
+        let wanted = bounded(storage["wanted_bytes"]?.integerValue)
+        var space = DirectoryChecks.freeSpace(
             freeBytes: bounded(free), dataBytes: bounded(storage["parts"]?["database"]?["bytes"]?.integerValue),
-            wantedBytes: bounded(storage["wanted_bytes"]?.integerValue))
+            // A node with free pages in its database accepts writes with less free space.
+            wantedBytes: storage["low"]?.boolValue == false ? min(wanted, bounded(free)) : wanted)
+        if let contents {
+            space.text += "; the database holds \(contents.summary)"
+            if let remedy = contents.remedy { space.advice = space.advice.map { "\(remedy); or \($0)" } }
+        }
         // On a full disk, the first problem that the node reports only repeats the `space` finding, so it is dropped.
         let waiting = texts(storage["problems"]).dropFirst(space.level == .problem ? 1 : 0)
         return [space]

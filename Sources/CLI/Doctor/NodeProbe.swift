@@ -10,6 +10,8 @@ struct NodeProbe: Sendable {
     var clockLeadSeconds: Int?
     /// The result of the node's check of its embedding endpoint. Nil if it has none.
     var model: JSONValue?
+    /// The bytes in the database by kind of content. Nil if the node did not report them.
+    var contents: JSONValue?
 
     var report: NodeReport? { if case .success(let report) = status { report } else { nil } }
 
@@ -25,6 +27,12 @@ struct NodeProbe: Sendable {
         var probes: [NodeProbe] = []
         for task in tasks { probes.append(await task.value) }
         return probes
+    }
+
+    private static func contents(_ index: Int, _ client: MemoryClient) async throws -> JSONValue? {
+        let request = ClientRequest(method: "GET", target: "/cluster/v1/status?contents=true")
+        let reply = try await client.sendOnce(request, to: index, timeoutMilliseconds: 60_000)
+        return try JSONValue.parse(reply.response.bodyBytes)["contents"]
     }
 
     private static func probe(_ index: Int, _ client: MemoryClient) async -> NodeProbe {
@@ -45,6 +53,8 @@ struct NodeProbe: Sendable {
                 // Without a usable response, the findings come from the status.
                 if check.response.status == 200 { probe.model = try? JSONValue.parse(check.response.bodyBytes) }
             }
+            // A large database may take too long to measure, which says nothing about the node's health.
+            probe.contents = try? await contents(index, client)
             return probe
         } catch {
             return NodeProbe(endpoint: endpoint, status: .failure(error))

@@ -97,6 +97,8 @@ struct RetentionSubcommand: AsyncParsableCommand {
     var history: Int64?
     @Option(help: "How long changes and decided approval requests are kept.", transform: TimeSpan.seconds)
     var audit: Int64?
+    @Option(help: "The total size of all earlier texts, in bytes.")
+    var historyBytes: Int64?
     @Option(help: "The total size of the earlier texts of one namespace, in bytes.")
     var namespaceBytes: Int64?
     @Option(help: "Audit log entries that each namespace keeps beyond the change stream.")
@@ -112,6 +114,7 @@ struct RetentionSubcommand: AsyncParsableCommand {
     func run() async throws {
         var body = JSONObject()
         body["history_secs"] = history.map(JSONValue.integer)
+        body["history_bytes"] = historyBytes.map(JSONValue.integer)
         body["audit_secs"] = audit.map(JSONValue.integer)
         body["namespace_bytes"] = namespaceBytes.map(JSONValue.integer)
         body["namespace_changes"] = namespaceChanges.map(JSONValue.integer)
@@ -137,6 +140,8 @@ struct RetentionSubcommand: AsyncParsableCommand {
         guard limits["outcomes"] != nil else { return }
         print("idempotency keys: \(limits.cell("outcomes")) outcomes, and \(limits.cell("outcome_bytes")) bytes")
         print("change stream: \(limits.cell("stream_changes")) changes")
+        guard let total = limits["history_bytes"]?.integerValue else { return }
+        print("all earlier texts: \(total < 1 << 50 ? "\(total) bytes" : "no limit")")
     }
 }
 

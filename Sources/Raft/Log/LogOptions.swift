@@ -24,6 +24,9 @@ public struct LogOptions: Sendable {
     /// The resume watermark: the node accepts entries again when this much is free and all spare segments are
     /// allocated. nil means 1.5 times the low watermark. The gap between the two prevents flapping.
     public var storageResumeBytes: UInt64?
+    /// With less free space, the node releases what it retains only as an optimization. nil means one segment more
+    /// than the resume watermark.
+    public var storageShortBytes: UInt64?
     /// Free space is checked whenever this many bytes have been written, and also once a second.
     public var storageCheckBytes: Int
     /// The approximate maximum size of the entries that a compaction retains for lagging followers.

@@ -169,7 +169,8 @@ final class LogWriter: @unchecked Sendable {
         let isRefused = spareRefused || isWaitingForDiskSpace || gauges.problems.has(.apply)
         let change = storage.observe(freeBytes: free, sparesReady: sparesReady, spareRefused: isRefused)
         let segmentBytes = UInt64(wal.options.segmentBytes)
-        gauges.problems.setNearLowMark(storage.isLow || free ?? .max < storage.resumeMarkBytes + segmentBytes)
+        let shortBytes = wal.options.storageShortBytes ?? storage.resumeMarkBytes + segmentBytes
+        gauges.problems.setNearLowMark(storage.isLow || free ?? .max < shortBytes)
         gauges.problems.set(.database, state.problem)
         let wanted = storage.isLow ? storage.resumeMarkBytes + wal.missingSpareBytes : storage.lowMarkBytes
         let space = DiskSpace(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)

@@ -22,7 +22,8 @@ public struct StorageBudget: Hashable, Sendable {
     }
 
     public var segmentBytes: Int { min(segmentBytesMax, unitBytes) }
-    /// The low watermark. With less free space, new writes are rejected.
+    /// The low watermark. With less free space, writes that add data are rejected. The log accepts entries down to
+    /// half of it, so that data can still be removed.
     public var lowMarkBytes: Int { max(0, min(4 * segmentBytes, 2 * unitBytes)) }
     /// The space that a snapshot must leave free, so that the log's next segment does not cross the low watermark.
     public var snapshotMarginBytes: Int { lowMarkBytes + max(0, segmentBytes) }
@@ -37,7 +38,8 @@ public struct StorageBudget: Hashable, Sendable {
         options.recordBytesMax = min(options.recordBytesMax, entryBytesMax + SegmentHeader.pageBytes)
         // Not scaled, because a follower must accept what a leader with a larger disk has accepted.
         options.oversizedRecordBytesMax = CoreOptions().entryBytesMax
-        options.storageLowBytes = UInt64(lowMarkBytes)
+        options.storageLowBytes = UInt64(lowMarkBytes / 2)
+        options.storageShortBytes = UInt64(lowMarkBytes / 2 + snapshotMarginBytes)
         options.storageCheckBytes = min(options.storageCheckBytes, unitBytes / 8)
         options.keepBytesMax = min(options.keepBytesMax, UInt64(2 * unitBytes))
         return options

@@ -23,7 +23,7 @@ public final class StorageProblems: Sendable {
     }
     private let state = Mutex(State())
     /// Writes a line to the process log. It may be called on any queue.
-    let log: Listener
+    public let log: Listener
 
     public init(log: @escaping Listener = { _, _ in }) { self.log = log }
 

@@ -12,6 +12,7 @@ extension StorageBudget {
         var options = options
         options.walCheckpointBytes = min(options.walCheckpointBytes, Int64(unitBytes / 2))
         options.pinnedWALBytesMax = min(options.pinnedWALBytesMax, Int64(4 * unitBytes))
+        options.lowMarkBytes = Int64(lowMarkBytes)
         options.snapshotMarginBytes = UInt64(snapshotMarginBytes)
         options.vectorMarginBytes = min(options.vectorMarginBytes, 8 * unitBytes)
         return options

@@ -24,6 +24,8 @@ final class ApplyContext {
     var evictions = Evictions()
     /// A cache by namespace, which is never iterated.
     var namespaceUsage: [[UInt8]: NamespaceUsage] = [:]
+    /// Nil until it is first needed.
+    var historySize: HistorySize?
     var peerProgress = PeerProgress()
     var agreedTime = AgreedTime()
     /// The log index of the last change to `leases`, or the applied index when this context was created.

@@ -108,7 +108,8 @@ public enum Command: Hashable, Sendable {
         case .ageLeases(let body): try visitor.visit(body)
         case .endLeases(let body): try visitor.visit(body)
         case .retention(let body): try visitor.visit(body)
-        case .capacity(let body): try visitor.visit(body)
+        case .capacity(let body):
+            try body.historyBytes == nil ? visitor.visit(body) : visitor.visit(HistoryLimitCommand(body))
         case .trimHistory(let body): try visitor.visit(body)
         case .revert(let body): try visitor.visit(body)
         case .correct(let body): try visitor.visit(body)
@@ -178,6 +179,7 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.endLeases),
         CommandDecoder(Command.retention),
         CommandDecoder(Command.capacity),
+        CommandDecoder { (body: HistoryLimitCommand) in .capacity(body.limits) },
         CommandDecoder(Command.trimHistory),
         CommandDecoder(Command.revert),
         CommandDecoder(Command.correct),

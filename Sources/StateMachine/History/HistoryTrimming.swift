@@ -20,15 +20,18 @@ extension ApplyContext {
         if change.kind.isOfRecord { return try trimRecordChanges() }
         let key = Self.usageKey(change.namespace)
         namespaceUsage[key]?.changes += 1
-        namespaceUsage[key]?.textBytes += Int64(textBytes)
-        if textBytes > 0 { try dropExcessTexts(in: change.namespace) }
+        if textBytes > 0 {
+            countText(bytes: Int64(textBytes), in: key)
+            try dropExcessTexts(in: change.namespace)
+            try enforceHistoryLimit()
+        }
         if changeCounters?.count ?? 0 > streamChangesMax { try shortenStream() }
     }
 
-    /// Removes a bounded number of the changes, texts and decided requests that are older than their retention.
+    /// Removes a bounded number of the changes, texts and decided requests that exceed their retention.
     /// - Returns: how many there were.
     func trimExpiredHistory() throws(StoreError) -> Int {
-        let expired = try ExpiredHistory(database, retention, now: logTime)
+        let expired = try ExpiredHistory(database, retention, now: logTime, textsNow: textExpiryTime)
         if let last = expired.changes.last {
             try removeFromStream(through: last)
             for number in expired.changes { try removeChange(number) }
@@ -38,7 +41,15 @@ extension ApplyContext {
         retention.textsRemovedThrough = expired.texts.last ?? retention.textsRemovedThrough
         if retention.sinceNanoseconds == 0 { retention.sinceNanoseconds = logTime }
         try put(.retention, retention.values)
-        return expired.count
+        let countMax = Retention.trimmedRowsMax - expired.texts.count
+        return try expired.count + shrinkHistory(toBytes: retention.limits.textBytes, countMax: countMax)
+    }
+
+    /// The time by which texts expire. The agreed time alone can be minutes old, and would spare the newest texts.
+    private var textExpiryTime: Int64 {
+        guard meta.has(.historyFixes) else { return logTime }
+        if retention.limits.historySeconds == 0 { return .max }
+        return isPlausible(cutoff: Timestamp.text(nanoseconds: entryTime)) ? max(logTime, entryTime) : logTime
     }
 
     /// Drops the earlier memory that a change holds. The change itself stays, for the audit log and the stream.
@@ -67,24 +78,30 @@ extension ApplyContext {
 
     func countText(bytes: Int64, in key: [UInt8]) {
         namespaceUsage[key]?.textBytes += bytes
+        historySize?.add(bytes, to: key)
     }
 
     private func dropExcessTexts(in namespace: String?) throws(StoreError) {
-        let key = Self.usageKey(namespace)
         // The limit may have been lowered, so the work for one change is bounded.
         for _ in 0..<ChangeLimits.removalBatchSize {
-            let usage = try usage(of: namespace)
-            guard usage.textBytes > retention.limits.textBytesPerNamespace else { return }
-            let oldest = try row(
-                """
-                SELECT number FROM changes WHERE namespace IS ?1 AND number > ?2 AND length(before) > 0
-                ORDER BY number LIMIT 1
-                """, [.optional(namespace), .integer(usage.searchStart)]
-            ) { $0.int64(0) }
-            guard let oldest else { return }
-            try dropText(ofChange: oldest, keepsTitle: true)
-            namespaceUsage[key]?.searchStart = oldest
+            guard try usage(of: namespace).textBytes > retention.limits.textBytesPerNamespace,
+                try dropOldestText(in: namespace)
+            else { return }
         }
+    }
+
+    /// - Returns: false if the namespace has no text.
+    func dropOldestText(in namespace: String?) throws(StoreError) -> Bool {
+        let oldest = try row(
+            """
+            SELECT number FROM changes WHERE namespace IS ?1 AND number > ?2 AND length(before) > 0
+            ORDER BY number LIMIT 1
+            """, [.optional(namespace), .integer(try usage(of: namespace).searchStart)]
+        ) { $0.int64(0) }
+        guard let oldest else { return false }
+        try dropText(ofChange: oldest, keepsTitle: true)
+        namespaceUsage[Self.usageKey(namespace)]?.searchStart = oldest
+        return true
     }
 
     /// Takes the oldest changes out of the stream. Each of their namespaces then loses its own oldest changes, if it
@@ -153,7 +170,7 @@ extension ApplyContext {
             try update(.recordChangesRemoved, [.integer(1), .integer(number)])
         } else {
             namespaceUsage[key]?.changes -= 1
-            namespaceUsage[key]?.textBytes -= bytes
+            countText(bytes: -bytes, in: key)
         }
         let index = Change.index(ofNumber: number)
         let sibling = try row(

@@ -2,7 +2,7 @@
 //
 // The newest `Capacity.streamChanges` changes are kept without a gap, for the consumers of the stream. Older changes,
 // and all earlier texts, count against limits of their own namespace, so that no writer can displace the history of
-// another namespace.
+// another namespace. `HistorySize.swift` adds a limit on all texts together.
 
 /// The replicated limits on history and on the audit log.
 public struct Retention: Hashable, Sendable {
@@ -14,6 +14,18 @@ public struct Retention: Hashable, Sendable {
     public var textBytesPerNamespace: Int64 = 64 << 20
     /// How many changes of a namespace stay in the audit log after newer ones have displaced them from the stream.
     public var changesPerNamespace: Int64 = 10_000
+    /// The value of `textBytes`, or nil for its default.
+    var chosenTextBytes: Int64?
+
+    /// The total size of all earlier texts. The default leaves room for a raised limit per namespace.
+    public var textBytes: Int64 {
+        chosenTextBytes ?? min(max(1 << 30, 16 * textBytesPerNamespace), Self.unlimitedBytes)
+    }
+
+    /// The highest value of a size limit.
+    public static let unlimitedBytes: Int64 = 1 << 50
+    /// A command that trims fewer rows than this has left none.
+    public static let trimmedRowsMax = 1_000
 }
 
 /// The row of `retention`.
@@ -29,6 +41,9 @@ struct RetentionState {
 
     init(_ database: Database) throws(StoreError) {
         guard database.has(.history) else { return }
+        if database.has(.historyFixes) {
+            limits.chosenTextBytes = try database.row("SELECT text_bytes FROM history_limit", []) { $0.int64(0) }
+        }
         let stored = try database.row("SELECT * FROM retention", []) { statement in (1...6).map(statement.int64) }
         guard let stored else { return }
         limits.historySeconds = stored[0]
@@ -49,7 +64,7 @@ struct RetentionState {
 
 /// The next rows that have outlived their retention, each list oldest first.
 struct ExpiredHistory {
-    static let rowsMax = 1_000
+    static let rowsMax = Retention.trimmedRowsMax
 
     var changes: [Int64]
     var texts: [Int64]
@@ -57,8 +72,8 @@ struct ExpiredHistory {
 
     var count: Int { changes.count + texts.count + requests.count }
 
-    init(_ database: Database, _ state: RetentionState, now: Int64) throws(StoreError) {
-        func oldChanges(after number: Int64, seconds: Int64) throws(StoreError) -> [Int64] {
+    init(_ database: Database, _ state: RetentionState, now: Int64, textsNow: Int64) throws(StoreError) {
+        func oldChanges(after number: Int64, seconds: Int64, now: Int64) throws(StoreError) -> [Int64] {
             let cutoff = Timestamp.adding(seconds: -seconds, to: now)
             let page = try database.rows(
                 "SELECT number, at FROM changes WHERE number > ?1 ORDER BY number LIMIT ?2",
@@ -71,8 +86,8 @@ struct ExpiredHistory {
             return leading.prefix(leading.lastIndex { $0.at <= cutoff }.map { $0 + 1 } ?? 0).map(\.number)
         }
         let limits = state.limits
-        changes = try oldChanges(after: 0, seconds: max(limits.auditSeconds, limits.historySeconds))
-        texts = try oldChanges(after: state.textsRemovedThrough, seconds: limits.historySeconds)
+        changes = try oldChanges(after: 0, seconds: max(limits.auditSeconds, limits.historySeconds), now: now)
+        texts = try oldChanges(after: state.textsRemovedThrough, seconds: limits.historySeconds, now: textsNow)
         let cutoff = Timestamp.adding(seconds: -limits.auditSeconds, to: now)
         requests = try database.rows(
             "SELECT number FROM pending WHERE status <> 'pending' AND decided_at < ?1 ORDER BY decided_at, number LIMIT ?2",
@@ -86,7 +101,11 @@ struct ExpiredHistory {
 
 extension StoreReader {
     /// Returns the cluster's limits on history.
-    public func retention() throws(StoreError) -> Retention { try RetentionState(database).limits }
+    public func retention() throws(StoreError) -> Retention {
+        var limits = try RetentionState(database).limits
+        if !database.has(.historyFixes) { limits.chosenTextBytes = Retention.unlimitedBytes }
+        return limits
+    }
 
     /// Whether a `TrimHistoryCommand` has work to do at this time.
     public func hasExpiredHistory(atNanoseconds now: Int64) throws(StoreError) -> Bool {
@@ -95,6 +114,6 @@ extension StoreReader {
         if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
             return true
         }
-        return try ExpiredHistory(database, state, now: now).count > 0
+        return try ExpiredHistory(database, state, now: now, textsNow: now).count > 0
     }
 }

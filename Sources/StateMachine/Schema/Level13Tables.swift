@@ -1,6 +1,6 @@
 /// The replicated tables and indexes of feature level 13, and the statements that create them.
 extension Table {
-    static let ofLevel13: [Table] = []
+    static let ofLevel13: [Table] = [historyLimit]
 
-    static let level13Definitions: [String] = []
+    static let level13Definitions: [String] = [historyLimitDefinition]
 }

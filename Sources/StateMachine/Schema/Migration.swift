@@ -27,6 +27,7 @@ extension ApplyContext {
         case .records:
             try insert(.recordTotals, RecordTotals().values)
             try insert(.recordChangesRemoved, [.integer(1), .integer(0)])
+        case .historyFixes: try exemptEarlierHistory()
         default: break
         }
     }

@@ -28,7 +28,7 @@ extension MemoryStore {
                 if !isLight || !writer.isInTransaction { try commitAcknowledged(writer) }
                 if !writer.isInTransaction { try mergeAfterMassRemoval(writer) }
                 let context = writer.context
-                let canStayOpen = isLight && (writer.isInTransaction || hasAmpleDiskSpace)
+                let canStayOpen = isLight && (writer.isInTransaction || (hasAmpleDiskSpace && !isShortOfSpace(writer)))
                 context.titleChanges = []
                 let outcomes = try writer.apply(batch, decoded: light, mayEndEarly: mayEndEarly)
                 let titleChanges = context.titleChanges.take() ?? []
@@ -71,6 +71,7 @@ extension MemoryStore {
         try writerLock.withLock { () throws(StoreError) in
             let writer = try committedWriter("checkpoint")
             try checkpoint(writer)
+            try withWriter("checkpoint", releaseWriteAheadFile)
             let applied = writer.context.meta.applied
             return (applied.index, applied.term)
         }

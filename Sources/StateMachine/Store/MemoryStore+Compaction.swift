@@ -30,6 +30,8 @@ extension MemoryStore {
     private static let mergePages = 500
     /// The same for a step that delays a write.
     private static let busyMergePages = 100
+    /// The number of such steps before a write on a nearly full disk.
+    private static let urgentMergeStepsMax = 80
     /// Size of the FTS5 structure record above which no merge is started. In SQLite 3.40 each full merge permanently
     /// adds up to two levels to the index, and an index with more than 2,000 levels is reported as corrupt. Each level
     /// takes at least two bytes of the record.
@@ -53,8 +55,14 @@ extension MemoryStore {
     public var wantsRewrite: Bool { writerLock.withLock { writer?.compaction.wantsRewrite ?? false } }
 
     /// Runs a short merge step if at least half of all memories have gone. Searches then mostly read deleted entries, so
-    /// the merge cannot wait until the store is idle. Call it between transactions.
+    /// the merge cannot wait until the store is idle. Nor can it on a nearly full disk, because removing a memory
+    /// enlarges the index until the merge. Call it between transactions.
     func mergeAfterMassRemoval(_ writer: Writer) throws(StoreError) {
+        if isShortOfSpace(writer) {
+            for _ in 0..<Self.urgentMergeStepsMax {
+                guard mayCompact(writer), try mergeTextIndex(writer, pages: Self.busyMergePages) else { break }
+            }
+        }
         let rows = memoryCount
         writer.compaction.rowsMax = max(writer.compaction.rowsMax, rows)
         guard writer.compaction.rowsMax - rows >= max(Int(options.mergeRowsMin), rows), mayCompact(writer) else {
@@ -87,7 +95,8 @@ extension MemoryStore {
         let removedRows = writer.context.meta.nextRow - 1 - rows
         if !writer.compaction.isMerging {
             let mergedRows = max(writer.compaction.removedRows, try writer.database.integer("PRAGMA user_version"))
-            guard removedRows - mergedRows >= max(options.mergeRowsMin, rows / 4) else { return false }
+            let removedMin = isShortOfSpace(writer) ? max(16, rows / 64) : max(options.mergeRowsMin, rows / 4)
+            guard removedRows - mergedRows >= removedMin else { return false }
             writer.compaction.removedRows = removedRows
             let structureBytes = try writer.database.integer(
                 "SELECT coalesce(max(length(block)), 0) FROM memories_fts_data WHERE id = 10")
@@ -117,11 +126,12 @@ extension MemoryStore {
             Double(freeBytes) >= options.vacuumFreeFraction * Double(freeBytes + usedBytes)
             && freeBytes >= options.vacuumBytes.lowerBound
         writer.compaction.wantsRewrite = isSparse && usedBytes > options.vacuumBytes.upperBound
+        let neededBytes = usedBytes + usedBytes / 8 + options.walCheckpointBytes
         guard isSparse, !writer.compaction.wantsRewrite,
             // VACUUM writes every used page to the WAL, which could not be truncated while a streamed response or a
             // snapshot holds a read transaction open.
             pool.pins.isEmpty, outgoing?.isPinned != true,
-            diskStatus().freeBytes.map({ $0 >= 2 * usedBytes + options.walCheckpointBytes }) ?? true
+            diskStatus().freeBytes.map({ $0 >= neededBytes }) ?? true
         else { return false }
         try writer.waitForCheckpoint()
         try writer.reorganize("VACUUM")

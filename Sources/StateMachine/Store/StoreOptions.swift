@@ -42,6 +42,8 @@ public struct StoreOptions: Hashable, Sendable {
     /// An incoming snapshot is synced each time this many bytes have arrived, so at most this much is resent after a
     /// restart.
     public var incomingSyncBytes: UInt64 = 16 << 20
+    /// With less free disk space, the store releases space without waiting until it is idle.
+    public var lowMarkBytes: Int64 = 0
     /// A snapshot is created or received only if it leaves this much disk space free.
     public var snapshotMarginBytes: UInt64 = 0
     /// The vector index file is written only if it leaves this much disk space free.

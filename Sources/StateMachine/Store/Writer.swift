@@ -9,6 +9,9 @@ final class Writer {
     let database: Database
     let context: ApplyContext
     private let checkpointBytes: Int64
+    private let lowMarkBytes: Int64
+    /// Whether the disk was close to the low watermark at the last measurement. Every commit is then measured.
+    private(set) var isNearLowMark = false
     let pageBytes: Int64
     private var bytesWritten: Int64 = 0
     private var bytesWrittenAtMeasure: Int64 = 0
@@ -33,6 +36,7 @@ final class Writer {
         try Schema.verify(database, options: options)
         self.context = try ApplyContext(database: database, options: options)
         self.checkpointBytes = options.walCheckpointBytes
+        self.lowMarkBytes = options.lowMarkBytes
         self.pageBytes = try database.integer("PRAGMA page_size")
         try database.execute("PRAGMA journal_size_limit = \(2 * checkpointBytes)")
         _ = try measure()
@@ -52,7 +56,9 @@ final class Writer {
     /// Returns the size that the database file will have after a checkpoint, and records it in `DatabaseGrowth`.
     private func measure() throws(StoreError) -> UInt64 {
         let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)
-        generation.directory.growth.expect(bytes: bytes, at: database.path)
+        let unusedBytes = try database.integer("PRAGMA freelist_count") * pageBytes
+        generation.directory.growth.expect(bytes: bytes, unusedBytes: unusedBytes, at: database.path)
+        isNearLowMark = lowMarkBytes > 0 && database.files.freeBytes(database.path) ?? .max < 3 * lowMarkBytes
         bytesWrittenAtMeasure = bytesWritten
         return bytes
     }
@@ -104,7 +110,7 @@ final class Writer {
         }
         // Measuring the database size costs a read transaction, so it is not done after every small write.
         bytesWritten += database.takePagesWritten() * pageBytes
-        if bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
+        if isNearLowMark || bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
     }
 
     /// Waits until no checkpoint runs in the background.

@@ -77,6 +77,7 @@ extension StoreWorkload {
             var capacity = CapacityCommand()
             capacity.outcomes = limits.textBytesPerNamespace.map { 10 * $0 }
             capacity.retention = limits
+            capacity.historyBytes = limits.historySeconds.flatMap { $0.isMultiple(of: 2) ? 10 * $0 : nil }
             return .capacity(capacity)
         case 1: return .trimHistory(TrimHistoryCommand())
         case 2: return .removeRequest(RemoveRequestCommand(pendingID: pendingID()))

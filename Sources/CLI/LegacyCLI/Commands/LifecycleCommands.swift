@@ -276,17 +276,20 @@ enum LifecycleCommands {
         [
             .option(
                 "older-than-days", nil, .integer,
-                help: "Only memories archived more than this many days ago; by default all"), .dryRun,
+                help: "Only memories archived more than this many days ago; by default all"), .namespace, .dryRun,
         ]
     ) { call in
         var query = QueryString()
         query.add("older_than_days", call.integer("older-than-days"))
+        query.add("namespace", call["namespace"])
         let store = try await call.store()
-        if call.flag("dry-run") {
-            try await requireDryRuns(store)
-            query.add("dry_run", "true")
-        }
-        let results = try await store.onEachShard { try await $0.send("DELETE", "/api/v1/archive" + query.text) }
+        if call.flag("dry-run") || call.flag("namespace") { try await requireDryRuns(store) }
+        if call.flag("dry-run") { query.add("dry_run", "true") }
+        let target = "/api/v1/archive" + query.text
+        let results =
+            call.flag("namespace")
+            ? [try await store.send("DELETE", target)]
+            : try await store.onEachShard { try await $0.send("DELETE", target) }
         if call.flag("dry-run") { return report(dryRuns: results, call) { "would purge \($0) archived memories" } }
         let result = sum(results, of: "purged")
         call.report(result, or: "purged \(result.integer("purged")) archived memories")

@@ -9,7 +9,9 @@ enum NodeRoutes {
     static let all: [Route] = [
         Route(
             "GET", "/cluster/v1/status", .monitor, status, id: "getStatus", tag: .node,
-            summary: "Read this node's status; needs no leader", responses: [200: Shapes.status]),
+            summary: "Read this node's status; needs no leader",
+            query: ["contents?": .flag.described("Also measure what takes the space, which reads the whole database.")],
+            responses: [200: Shapes.status]),
         Route(
             "GET", "/cluster/v1/metrics", .monitor, ownMetrics, id: "getNodeMetrics", tag: .node,
             summary: "Read the metrics except those named ai_memory_*", responses: [200: .text],
@@ -43,7 +45,7 @@ enum NodeRoutes {
         let status = await call.operations.status(call.caller)
         let federation = await federationDocument(call)
         let tls = status.transport?.document ?? .null
-        let body: JSONValue = [
+        var body: JSONValue = [
             "applied_index": .number(status.appliedIndex), "clock": document(status.clock),
             "cluster_id": .string(status.clusterID),
             "cluster_identity": MembershipRoutes.hexadecimal(status.clusterIdentity),
@@ -61,6 +63,10 @@ enum NodeRoutes {
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
             "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
         ]
+        if try call.query.bool("contents") == true {
+            let sizes = try await call.operations.contentBytes(call.caller).sorted { $0.key < $1.key }
+            body = body.adding("contents", sizes.reduce([:] as JSONValue) { $0.adding($1.key, .integer($1.value)) })
+        }
         guard let shard = call.operations.shardStatus else { return .json(200, body.encoded()) }
         return .json(200, body.adding("shard", FleetRoutes.document(shard)).encoded())
     }
@@ -300,7 +306,7 @@ private enum Shapes {
         "version?": .text, "cluster_identity?": .text.orNull, "model?": Shape.modelStatus, "health?": clusterHealth,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
         "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,
-        "shard?": shardStatus,
+        "shard?": shardStatus, "contents?": Shape.map(.count).described("Bytes in the database, by kind of content."),
     ]).named("NodeStatus")
 
     static let digests: Shape = [

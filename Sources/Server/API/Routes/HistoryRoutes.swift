@@ -101,10 +101,11 @@ enum HistoryRoutes {
         let fields = try call.strictFields(
             body: [
                 "history_secs", "audit_secs", "namespace_bytes", "namespace_changes", "outcomes", "outcome_bytes",
-                "stream_changes",
+                "stream_changes", "history_bytes",
             ], needsBody: true,
             refusesNull: true)
         var input = CapacityCommand()
+        input.historyBytes = try fields.optionalInteger64("history_bytes")
         input.outcomes = try fields.optionalInteger64("outcomes")
         input.outcomeBytes = try fields.optionalInteger64("outcome_bytes")
         input.streamChanges = try fields.optionalInteger64("stream_changes")
@@ -127,6 +128,7 @@ enum HistoryRoutes {
             200,
             [
                 "audit_secs": .integer(retention.auditSeconds),
+                "history_bytes": .integer(retention.textBytes),
                 "history_secs": .integer(retention.historySeconds),
                 "namespace_bytes": .integer(retention.textBytesPerNamespace),
                 "namespace_changes": .integer(retention.changesPerNamespace),
@@ -203,6 +205,7 @@ private enum Shapes {
     static let limits: KeyValuePairs<String, Shape> = [
         "history_secs": .count.described("How long a replaced or deleted text is kept."),
         "audit_secs": .count.described("How long changes and decided approval requests are kept."),
+        "history_bytes": .count.described("The total size of all earlier texts."),
         "namespace_bytes": .count.described("The total size of the earlier texts of one namespace."),
         "namespace_changes": .count.described("Audit log entries that each namespace keeps beyond the change stream."),
         "outcomes": .count.described("How many outcomes of writes with an idempotency key are kept."),

@@ -48,7 +48,7 @@ extension ReplicatedMemoryService {
         status.clusterIdentity = view.identity
         status.health = membership.health
         status.webhookAttempts = context.webhooks.current
-        status.storage = await context.storage.report(node.gauges)
+        status.storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
         status.transport = await context.certificates.report(context.transport)
         status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
         status.models = store.modelState()
@@ -62,7 +62,7 @@ extension ReplicatedMemoryService {
     }
 
     func metricsText() async -> String {
-        let storage = await context.storage.report(node.gauges)
+        let storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
         let tls = await context.certificates.metricsText(context.transport)
         // The other metrics must be served even if the store cannot be read.
         let oldest = try? await read { (reader) throws(StoreError) in try reader.oldestRetained() }

@@ -16,6 +16,7 @@ final class ReplicatedMemoryService: MemoryService {
     private let readers: ReadScheduler
     private let touches: TouchQueue
     let context: NodeContext
+    let reserve: SpaceReserve
     private let stateAge = StateAge()
     private let identity = Atomic<UInt64>(0)
 
@@ -32,6 +33,7 @@ final class ReplicatedMemoryService: MemoryService {
         self.store = store
         self.readers = readers
         self.context = context
+        self.reserve = SpaceReserve(budget: context.storage.budget, store: store, gauges: node.gauges)
         self.touches = TouchQueue(clock: context.clock) { [node] command, done in
             node.propose(command, timeoutNanoseconds: 2_000_000_000) { _ in done() }
         }
@@ -54,6 +56,8 @@ final class ReplicatedMemoryService: MemoryService {
         // Members of earlier feature levels cannot read a command above the ordinary limit.
         let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
         guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
+        let cost = try reserve.admit(envelope.command.spaceUse, commandBytes: command.count)
+        defer { reserve.release(cost) }
         // A second more for each MiB lets a large write cross a slow link. A retry would have to cross it again.
         let extraSeconds = command.count > NodeOptions.ordinaryCommandBytesMax ? command.count >> 20 : 0
         deadline += UInt64(extraSeconds) * 1_000_000_000
@@ -76,7 +80,12 @@ final class ReplicatedMemoryService: MemoryService {
             case .refused(.stopping):
                 throw .unavailable(reason: "this node is stopping")
             case .refused(.diskFull):
-                throw .overloaded(reason: diskFullReason())
+                // Within about a second, the nodes release the space that earlier writes took in passing.
+                guard context.clock.monotonicNanoseconds() + 10 * Self.retryNanoseconds < giveUp, !Task.isCancelled
+                else {
+                    throw .overloaded(reason: diskFullReason())
+                }
+                for _ in 0..<5 { await pause() }
             case .refused(.changeUnderWay), .refused(.invalidChange), .refused(.notCaughtUp),
                 .refused(.quorumUnreachable), .refused(.leasesOff):
                 throw .unavailable(reason: "the cluster refused the write for an unexpected reason")

@@ -97,9 +97,10 @@ struct Housekeeping: Sendable {
     private func pass(isFirst: Bool) async {
         let now = clock.wallNanoseconds()
         do throws(ServiceError) {
-            if options.archivesOnCollect || !isFirst { try await collect(at: now) }
-            if !isFirst { try await purge(at: now) }
+            // Collecting comes last, because a full disk may refuse it.
             try await trimHistory(at: now)
+            if !isFirst { try await purge(at: now) }
+            if options.archivesOnCollect || !isFirst { try await collect(at: now) }
         } catch {
             // This leader or the next one retries; nothing depends on when it happens.
             logger.notice("housekeeping postponed: \(error)")

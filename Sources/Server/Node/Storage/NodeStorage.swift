@@ -75,16 +75,18 @@ struct NodeStorage: Sendable {
         return prefixes.first { name.hasPrefix($0.key) }?.value
     }
 
-    func report(_ gauges: NodeGauges) async -> StorageReport {
+    /// - Parameter shortage: that of the node's `SpaceReserve`.
+    func report(_ gauges: NodeGauges, shortage: DiskSpace?) async -> StorageReport {
         await withCheckedContinuation { continuation in
-            queue.async { continuation.resume(returning: measure(gauges)) }
+            queue.async { continuation.resume(returning: measure(gauges, shortage: shortage)) }
         }
     }
 
-    private func measure(_ gauges: NodeGauges) -> StorageReport {
+    private func measure(_ gauges: NodeGauges, shortage: DiskSpace? = nil) -> StorageReport {
         let log = budget.fit(LogOptions())
         let store = budget.fit(StoreOptions())
-        let space = gauges.current.storage
+        let space = shortage ?? gauges.current.storage
+        let lowMarkBytes = UInt64(budget.lowMarkBytes)
         let sizes = Self.sizes(in: ["\(root)/log", "\(root)/store"])
         let free = min(Self.freeBytes(near: "\(root)/log"), Self.freeBytes(near: "\(root)/store"))
         // These parts have no fixed budget. They may grow until only their safety margin is free.
@@ -94,14 +96,14 @@ struct NodeStorage: Sendable {
         var report = StorageReport()
         report.capacityBytes = budget.capacityBytes
         report.freeBytes = space?.freeBytes
-        report.minimumFreeBytes = space?.wantedBytes ?? log.lowMarkBytes
+        report.minimumFreeBytes = max(space?.wantedBytes ?? 0, lowMarkBytes)
         report.isLow = space?.isLow ?? false
         report.bytes = sizes
         // The oldest and the newest segment are only partly in use.
         report.budgetBytes[.log] = log.keepBytesMax + UInt64(clamping: checkpointBytes + 2 * log.segmentBytes)
         report.budgetBytes[.spares] = UInt64((1 + log.reserveSegments) * log.segmentBytes)
         report.budgetBytes[.writeAhead] = UInt64(store.pinnedWALBytesMax)
-        report.budgetBytes[.database] = growthLimit(.database, marginBytes: log.lowMarkBytes)
+        report.budgetBytes[.database] = growthLimit(.database, marginBytes: lowMarkBytes)
         report.budgetBytes[.snapshots] = growthLimit(.snapshots, marginBytes: store.snapshotMarginBytes)
         report.budgetBytes[.vectors] = growthLimit(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
         if let space, space.isLow {

@@ -69,6 +69,11 @@ extension MemoryOperations {
     /// Returns this node's own status.
     public func status(_ caller: Caller) async -> NodeStatus { await service.status() }
 
+    /// Returns the bytes that each kind of content takes in this node's database.
+    public func contentBytes(_ caller: Caller) async throws(OperationError) -> [String: Int64] {
+        try await read("contents", caller) { (reader) throws(StoreError) in try reader.contentBytes() }.value
+    }
+
     /// Returns the Raft and storage metrics in Prometheus text format.
     public func metricsText(_ caller: Caller) async -> String {
         await service.metricsText() + externalModelMetrics() + router.metricsText

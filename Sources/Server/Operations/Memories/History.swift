@@ -83,13 +83,20 @@ extension MemoryOperations {
         }
     }
 
-    /// Changes some of these limits, and returns all of them.
+    /// Changes some of these limits, drops the history that exceeds them, and returns all limits.
     public func setRetention(
         _ change: CapacityCommand, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(Retention, Capacity)> {
         try check(change.validationError)
         let command: Command = change.changesOnlyRetention ? .retention(change.retention) : .capacity(change)
-        _ = try await submitCounting(command, caller, needs: .admin, at: now())
+        var count = try await submitCounting(command, caller, needs: .admin, at: now()).value
+        var step = 0
+        while count >= Retention.trimmedRowsMax {
+            step += 1
+            count = try await submitCounting(
+                .retention(RetentionCommand()), caller.forStep(step), needs: .admin, at: now()
+            ).value
+        }
         return try await read("retention", caller) { (reader) throws(StoreError) in
             (try reader.retention(), try reader.capacity())
         }

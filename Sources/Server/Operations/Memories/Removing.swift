@@ -75,7 +75,7 @@ extension MemoryOperations {
 extension Caller {
     /// Returns a caller with the idempotency key for one step. The key contains a space, which client keys cannot, so
     /// they never collide.
-    fileprivate func forStep(_ number: Int) -> Caller {
+    func forStep(_ number: Int) -> Caller {
         guard number > 0, let idempotency else { return self }
         var caller = self
         let request = SHA256Digest.of(Array(idempotency.key.utf8) + idempotency.requestDigest)

@@ -9,6 +9,8 @@ public struct CapacityCommand: CommandDefinition {
     public var streamChanges: Int64?
     /// The other limits of the same request, which must take effect together with these.
     public var retention = RetentionCommand()
+    /// `Retention.textBytes`. With it, the command is encoded as a `HistoryLimitCommand`.
+    public var historyBytes: Int64?
 
     public init() {}
 
@@ -23,10 +25,13 @@ public struct CapacityCommand: CommandDefinition {
     }
 
     /// Whether `retention` alone has the same effect. It needs only feature level 9.
-    public var changesOnlyRetention: Bool { limits.allSatisfy { $0.value == nil } }
+    public var changesOnlyRetention: Bool { historyBytes == nil && limits.allSatisfy { $0.value == nil } }
 
     /// Names the first limit that is out of range, or is nil if all are valid.
-    public var validationError: String? { RetentionCommand.problem(in: limits) ?? retention.validationError }
+    public var validationError: String? {
+        RetentionCommand.problem(in: limits + [("history_bytes", historyBytes, 0...Retention.unlimitedBytes)])
+            ?? retention.validationError
+    }
 
     func write(to writer: inout ByteWriter) {
         for limit in limits { writer.optional(limit.value) { $0.signed($1) } }
@@ -50,6 +55,7 @@ public struct CapacityCommand: CommandDefinition {
             streamChanges: streamChanges ?? old.streamChanges)
         try context.put(.capacity, new.values)
         try context.loadCapacity()
+        if let historyBytes { try context.setHistoryLimit(bytes: historyBytes) }
         return try retention.apply(in: context)
     }
 }

@@ -51,7 +51,7 @@ public struct RetentionCommand: CommandDefinition {
         context.retention.limits = Retention(
             historySeconds: historySeconds ?? old.historySeconds, auditSeconds: auditSeconds ?? old.auditSeconds,
             textBytesPerNamespace: textBytesPerNamespace ?? old.textBytesPerNamespace,
-            changesPerNamespace: changesPerNamespace ?? old.changesPerNamespace)
+            changesPerNamespace: changesPerNamespace ?? old.changesPerNamespace, chosenTextBytes: old.chosenTextBytes)
         return .counted(try context.trimExpiredHistory())
     }
 }

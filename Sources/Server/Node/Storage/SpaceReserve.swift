@@ -1,0 +1,97 @@
+import Raft
+import Service
+import StateMachine
+import Synchronization
+
+/// Refuses writes that add data while the disk still has room for the commands that remove data.
+///
+/// Raft cannot tell commands apart, and refuses all of them at half the low watermark. The node that receives a write
+/// therefore decides by its own disk. Equal disks fill together, so all nodes then keep their reserve.
+final class SpaceReserve: Sendable {
+    private struct State {
+        /// The cost of the admitted writes that this node has not applied yet.
+        var pendingBytes = 0
+        /// The cost that may be admitted until `creditEnd` without measuring again, which takes system calls.
+        var creditBytes = 0
+        var creditEnd = ContinuousClock.now
+        var isLow = false
+    }
+
+    private static let advice = """
+        Removals still work, and `mneme doctor` shows what takes the space. Drop history with \
+        `mneme retention --history 0s`, memories with `mneme forget --namespace NAME` and then \
+        `mneme archive purge --namespace NAME`, or records with `mneme records erase NAME --no-wait`
+        """
+
+    private let budget: StorageBudget
+    private let store: MemoryStore
+    private let gauges: NodeGauges
+    private let state = Mutex(State())
+
+    init(budget: StorageBudget, store: MemoryStore, gauges: NodeGauges) {
+        self.budget = budget
+        self.store = store
+        self.gauges = gauges
+    }
+
+    /// The space that is left and the space that writes need, or nil if there is enough.
+    var shortage: DiskSpace? {
+        let available = availableBytes
+        return available < budget.lowMarkBytes ? Self.space(available, needed: budget.lowMarkBytes) : nil
+    }
+
+    /// A compacted log alternates between one segment and two, so the second never counts as available.
+    private var availableBytes: Int {
+        let secondSegment = gauges.current.logBytes > budget.segmentBytes ? 0 : budget.segmentBytes
+        return Int(store.availableBytes ?? .max) - secondSegment
+    }
+
+    /// Admits a command or throws.
+    /// - Returns: its cost, to be passed to `release` when the write has ended.
+    func admit(_ use: SpaceUse, commandBytes: Int) throws(ServiceError) -> Int {
+        switch use {
+        case .frees: return 0
+        case .prepares:
+            let (available, needed) = (availableBytes, budget.lowMarkBytes / 2)
+            guard available < needed else { return 0 }
+            throw .overloaded(
+                reason: """
+                    this node's disk is nearly full (\(Self.space(available, needed: needed).summary)), and this request \
+                    needs space before it frees any. Run `mneme archive purge --namespace NAME`, \
+                    `mneme retention --history 0s` or `mneme erase ID --no-wait`, and repeat it
+                    """)
+        case .adds:
+            // Indexes and history take about as much again as the command's own data.
+            let cost = 2 * commandBytes + 512
+            guard let space = state.withLock({ take(cost, from: &$0) }) else { return cost }
+            throw .overloaded(
+                reason: "this node's disk is nearly full (\(space.summary)), so new data is refused. \(Self.advice)")
+        }
+    }
+
+    func release(_ cost: Int) { state.withLock { $0.pendingBytes -= cost } }
+
+    /// - Returns: the shortage, if the write does not fit.
+    private func take(_ cost: Int, from state: inout State) -> DiskSpace? {
+        if state.creditBytes < cost || ContinuousClock.now >= state.creditEnd {
+            let (available, mark) = (availableBytes, budget.lowMarkBytes)
+            // Small writes may cross the mark, so that the node reports a shortage by the time it refuses them.
+            let needed = mark + max(0, state.pendingBytes + cost - mark / 8)
+            if state.isLow != (available < mark) {
+                state.isLow.toggle()
+                let text = state.isLow ? "is nearly full, so new data is refused. \(Self.advice)" : "has room again"
+                gauges.problems.log("the database's disk \(text)", state.isLow)
+            }
+            state.creditBytes = min(available - needed, mark / 32)
+            state.creditEnd = .now + .milliseconds(100)
+            guard available >= needed else { return Self.space(available, needed: needed) }
+        }
+        state.creditBytes -= cost
+        state.pendingBytes += cost
+        return nil
+    }
+
+    private static func space(_ available: Int, needed: Int) -> DiskSpace {
+        DiskSpace(freeBytes: UInt64(clamping: available), wantedBytes: UInt64(clamping: needed), isLow: true)
+    }
+}

@@ -1,0 +1,47 @@
+/// What a command does to the size of the database, which decides whether a nearly full node proposes it.
+public enum SpaceUse: Sendable {
+    case adds
+    /// It needs a little space, but is a step towards freeing more. A deletion, for example, moves a text to the
+    /// history and leaves a tombstone.
+    case prepares
+    /// It frees space, or is bookkeeping of constant size on which removals depend.
+    case frees
+}
+
+extension Command {
+    /// A command that is not listed here counts as adding data.
+    public var spaceUse: SpaceUse {
+        switch self {
+        case .retention, .capacity, .trimHistory, .purge, .erase, .eraseRecords, .collectRecords, .removeRequest,
+            .unsubscribe, .reportScrub, .requestTime, .reportTime, .ageLeases, .endLeases:
+            .frees
+        case .delete, .forget, .archive, .collect, .unlink, .clearStandard, .decide, .key, .settleDeliveries,
+            .recordProgress:
+            .prepares
+        case .governed(let command): command.action.kind == .delete ? .prepares : .adds
+        case .writeRecords(let command): command.spaceUse
+        default: .adds
+        }
+    }
+}
+
+extension WriteRecordsCommand {
+    /// All steps share one transaction, whose WAL must fit in the reserve.
+    private static let (rowsPerRange, reserveRowsMax) = (1_000, 3_000)
+
+    fileprivate var spaceUse: SpaceUse {
+        var use = SpaceUse.frees
+        var rows = 0
+        for step in steps {
+            switch step.action {
+            case .put, .append: return .adds
+            // The stored outcome keeps the value.
+            case .pop: use = .prepares
+            case .delete: rows += 1
+            case .deleteAll: rows += Self.rowsPerRange
+            case .check: break
+            }
+        }
+        return rows > Self.reserveRowsMax ? .adds : use
+    }
+}
