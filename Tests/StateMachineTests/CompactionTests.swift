@@ -51,6 +51,15 @@ import Testing
         }
     }
 
+    @Test func `a small store returns its free pages with the default options`() throws {
+        let small = try TestStore()
+        try small.raise(to: FeatureLevel.max)
+        try small.store.withWriteConnection { database throws(StoreError) in
+            try database.execute("CREATE TABLE filler AS SELECT zeroblob(6000000); DROP TABLE filler")
+        }
+        #expect(try small.store.compactStep() == .vacuumed)
+    }
+
     @Test func `a store with few deletions is not compacted`() throws {
         try test.apply((0..<99).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
         #expect(try compactAll().isEmpty)

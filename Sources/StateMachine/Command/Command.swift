@@ -108,8 +108,7 @@ public enum Command: Hashable, Sendable {
         case .ageLeases(let body): try visitor.visit(body)
         case .endLeases(let body): try visitor.visit(body)
         case .retention(let body): try visitor.visit(body)
-        case .capacity(let body):
-            try body.historyBytes == nil ? visitor.visit(body) : visitor.visit(HistoryLimitCommand(body))
+        case .capacity(let command): try command.accept(&visitor)
         case .trimHistory(let body): try visitor.visit(body)
         case .revert(let body): try visitor.visit(body)
         case .correct(let body): try visitor.visit(body)

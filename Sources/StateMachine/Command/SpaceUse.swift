@@ -15,9 +15,11 @@ extension Command {
         case .retention, .capacity, .trimHistory, .purge, .erase, .eraseRecords, .collectRecords, .removeRequest,
             .unsubscribe, .reportScrub, .requestTime, .reportTime, .ageLeases, .endLeases:
             .frees
-        case .delete, .forget, .archive, .collect, .unlink, .clearStandard, .decide, .key, .settleDeliveries,
+        case .delete, .forget, .collect, .unlink, .clearStandard, .decide, .key, .settleDeliveries,
             .recordProgress:
             .prepares
+        // Before a purge, `mneme` checks the server with an empty list.
+        case .archive(let command): command.ids.isEmpty ? .frees : .prepares
         case .governed(let command): command.action.kind == .delete ? .prepares : .adds
         case .writeRecords(let command): command.spaceUse
         default: .adds

@@ -36,7 +36,7 @@ public struct StoreOptions: Hashable, Sendable {
     public var vacuumFreeFraction = 0.5
     /// `VACUUM` runs only if at least the lower bound of bytes is free and at most the upper bound is in use, because
     /// it blocks writes and builds its copy in memory. A larger store is rewritten in the background instead.
-    public var vacuumBytes: ClosedRange<Int64> = (16 << 20)...(128 << 20)
+    public var vacuumBytes: ClosedRange<Int64> = (4 << 20)...(128 << 20)
     /// A rewrite of the database after an erasure is abandoned once it is this many bytes of commands behind.
     public var rewriteBacklogBytesMax = 256 << 20
     /// An incoming snapshot is synced each time this many bytes have arrived, so at most this much is resent after a

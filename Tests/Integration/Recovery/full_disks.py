@@ -35,7 +35,7 @@ def small_cluster() -> Iterator[Cluster]:
             volume = sandbox.home / f"volume-{place}"
             volume.mkdir()
             subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MEBIBYTES}m", "mneme-test", volume], check=True)
-            mounts.callback(subprocess.run, ["umount", "-l", volume], check=True)
+            mounts.callback(subprocess.check_call, ["umount", "-l", volume])
         yield SmallCluster(sandbox, [[], [], []])
 
 
@@ -104,7 +104,8 @@ def check_larger_disk(cluster: Cluster, expected: object) -> None:
     """Restores the directory of a stopped node outside its full volume."""
     target = str(cluster.sandbox.home / "larger")
     cluster.sandbox.run("restore", "--from", cluster.nodes[0].data, "--data-dir", target)
-    node = Node(cluster.sandbox, data=target)
+    node = Node(cluster.sandbox, port=cluster.ports[0], data=target)
+    until("the node serves", lambda: request(node.port, "GET", "/api/v2/retention")[0] == 200)
     node.store("on the larger disk")
     assert kept(node) == expected
     node.kill()
@@ -143,7 +144,7 @@ def check(cluster: Cluster, case: str, restarts: bool) -> None:
     assert ("earlier text" in cluster.run("history", edited, "--json")) == (kind != "history")
     # A backup needs the space back in the file system, as does the end of an erasure.
     for node in cluster.nodes:
-        until("the file shrinks", lambda: (
+        until("the file shrinks", lambda: bool(
             node.call("GET", "/cluster/v1/status")["storage"]["parts"]["database"]["bytes"] < 12 << 20))
     until("erasures end", lambda: '"complete":false' not in request(first.port, "GET", "/api/v2/erasures")[1])
     cluster.run("backup", str(cluster.sandbox.home / "backups"))

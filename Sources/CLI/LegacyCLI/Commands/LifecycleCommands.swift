@@ -47,9 +47,10 @@ enum LifecycleCommands {
     }
 
     /// v0.6.3 and the first release ignore `dry_run` and would remove the memories, so it is first tried on none.
+    /// They ignore the namespace of a purge too.
     private static func requireDryRuns(_ store: StoreClient) async throws {
         guard try await store.send("POST", "/api/v1/archive", ["dry_run": true, "ids": []])["dry_run"] == true else {
-            throw ToolError("this server is too old for --dry-run; nothing was done")
+            throw ToolError("this server is too old for --dry-run or a purge by namespace; nothing was done")
         }
     }
 

@@ -18,3 +18,9 @@ struct HistoryLimitCommand: CommandDefinition {
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try limits.apply(in: context) }
 }
+
+extension CapacityCommand {
+    func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Output {
+        try historyBytes == nil ? visitor.visit(self) : visitor.visit(HistoryLimitCommand(self))
+    }
+}
