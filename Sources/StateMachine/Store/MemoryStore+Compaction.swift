@@ -95,7 +95,8 @@ extension MemoryStore {
         let removedRows = writer.context.meta.nextRow - 1 - rows
         if !writer.compaction.isMerging {
             let mergedRows = max(writer.compaction.removedRows, try writer.database.integer("PRAGMA user_version"))
-            let removedMin = isShortOfSpace(writer) ? max(16, rows / 64) : max(options.mergeRowsMin, rows / 4)
+            let rowsMin = writer.isNearLowMark ? min(16, options.mergeRowsMin) : options.mergeRowsMin
+            let removedMin = max(rowsMin, rows / (isShortOfSpace(writer) ? 64 : 4))
             guard removedRows - mergedRows >= removedMin else { return false }
             writer.compaction.removedRows = removedRows
             let structureBytes = try writer.database.integer(
@@ -126,14 +127,15 @@ extension MemoryStore {
             Double(freeBytes) >= options.vacuumFreeFraction * Double(freeBytes + usedBytes)
             && freeBytes >= options.vacuumBytes.lowerBound
         writer.compaction.wantsRewrite = isSparse && usedBytes > options.vacuumBytes.upperBound
-        let neededBytes = usedBytes + usedBytes / 8 + options.walCheckpointBytes
+        let neededBytes = usedBytes + usedBytes / 8 + options.walCheckpointBytes - directory.growth.walBytes
         guard isSparse, !writer.compaction.wantsRewrite,
             // VACUUM writes every used page to the WAL, which could not be truncated while a streamed response or a
             // snapshot holds a read transaction open.
             pool.pins.isEmpty, outgoing?.isPinned != true,
             diskStatus().freeBytes.map({ $0 >= neededBytes }) ?? true
         else { return false }
-        try writer.waitForCheckpoint()
+        // After a checkpoint, VACUUM overwrites the WAL from its start.
+        try checkpoint(writer)
         try writer.reorganize("VACUUM")
         try checkpoint(writer)
         try writer.truncateWriteAheadFile()

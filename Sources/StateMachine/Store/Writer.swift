@@ -113,9 +113,6 @@ final class Writer {
         if isNearLowMark || bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
     }
 
-    /// Waits until no checkpoint runs in the background.
-    func waitForCheckpoint() throws(StoreError) { try background.wait() }
-
     /// Runs a maintenance statement that changes no rows, in its own transaction.
     func reorganize(_ sql: String) throws(StoreError) {
         precondition(

@@ -106,7 +106,7 @@ def check_larger_disk(cluster: Cluster, expected: object) -> None:
     cluster.sandbox.run("restore", "--from", cluster.nodes[0].data, "--data-dir", target)
     node = Node(cluster.sandbox, port=cluster.ports[0], data=target)
     until("the node serves", lambda: request(node.port, "GET", "/api/v2/retention")[0] == 200)
-    node.store("on the larger disk")
+    node.call("POST", *records(1, 1_000_000, "later")(0))
     assert kept(node) == expected
     node.kill()
 
