@@ -31,18 +31,12 @@ extension JSONWriter {
         content(memory.content, isTruncated: hit?.isContentTruncated == true)
         key("created_at")
         string(memory.createdAt)
-        if let expiresAt = memory.expiresAt {
-            key("expires_at")
-            string(expiresAt)
-        }
+        optional("expires_at", memory.expiresAt)
         if let explain {
             key("explain")
             value(explain)
         }
-        if let later = hit?.followedBy {
-            key("followed_by")
-            string(later)
-        }
+        optional("followed_by", hit?.followedBy)
         key("id")
         string(memory.id)
         if let lastAccessedAt = memory.lastAccessedAt {
@@ -94,14 +88,14 @@ extension JSONWriter {
     }
 
     private mutating func supersession(of hit: RecallHit) {
-        if let current = hit.supersededBy {
-            key("superseded_by")
-            string(current)
-        }
-        if let old = hit.supersedes {
-            key("supersedes")
-            string(old)
-        }
+        optional("superseded_by", hit.supersededBy)
+        optional("supersedes", hit.supersedes)
+    }
+
+    private mutating func optional(_ name: StaticString, _ text: String?) {
+        guard let text else { return }
+        key(name)
+        string(text)
     }
 }
 

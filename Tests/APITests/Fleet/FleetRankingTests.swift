@@ -133,6 +133,26 @@ struct FleetRankingTests {
         try await embedding?.stop()
     }
 
+    @Test func `related memories and later facts are those of one store`() async throws {
+        let embedding = EmbeddingService(HashingEmbedder())
+        let pair = try await Pair(embedding)
+        let facts = [
+            ("org", "we deploy on Mondays"), ("org/b/c", "we deploy on Tuesdays"), ("org/b/c", "we deploy on Fridays"),
+        ]
+        for (count, (namespace, text)) in facts.enumerated() {
+            pair.advance(seconds: 1)
+            let (single, fleet) = try await pair.post(
+                "/api/v2/remember", "{'content':'\(text)','namespace':'\(namespace)'}")
+            expectSame([single, fleet].map { $0["related"]?.arrayValue?.count }, [count, count])
+        }
+        let (single, fleet) = try await pair.get("/api/v1/recall?context=deploy+Tuesdays&later_facts=true")
+        for answer in [single, fleet] {
+            expectSame(
+                answer["memories"]?.arrayValue?.compactMap { $0["content"]?.stringValue }, facts.reversed().map(\.1))
+        }
+        try await embedding.stop()
+    }
+
     @Test func `the scores of a narrow key count only what it may read`() async throws {
         var pair = try await Pair()
         try await pair.fill(count: 60)

@@ -9,6 +9,15 @@ chat() {
         {"n\(.)": {parent: "n\(. - 1)", message: {author: {role: "user"}, content: {parts: ["\($id)m\(.) " + "word " * 280]}}}}] | add)}]'
 }
 
+test_mine_shows_a_corrected_note_again() {
+    printf 'We deploy on Tuesdays.\nNever drop the audit table.\nAda reviews migrations.\n' > rules.md
+    has 'add --namespace' mneme mine rules.md
+    shows '.warning' correct "$(mneme --json list | jq -r '.memories[0].id')" 'We deploy on Thursdays'
+    echo 'Backups run at night.' >> rules.md
+    shows '.updated == 1' mine rules.md
+    shows '.memories[0] | .superseded_by == null and (.content | contains("Backups"))' recall backups
+}
+
 test_mine_again() {
     mneme store -T Help -c 'my own' -n chatgpt-export
     mkdir export

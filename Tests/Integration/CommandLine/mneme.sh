@@ -39,6 +39,16 @@ test_mneme_usage_errors() {
     has '^\{"models":' mneme model --json list
 }
 
+test_mneme_shows_related_and_later_facts() {
+    id=$(mneme remember -n git 'Default branch is main' | cut -d' ' -f2)
+    mneme remember -n git 'Default branch is trunk' 2> related
+    has "^${id:0:8} " cat related
+    python3 -c 'import pty; pty.spawn(["mneme", "recall", "branch main"])' > shown
+    has "^${id:0:8}  [0-9-]{10}  .git.  may be outdated" cat shown
+    [ "$(grep -o 'trunk\|main\|score' shown | xargs)" = 'trunk main' ]
+    has 'score=' mneme recall branch
+}
+
 test_mneme_remember_and_the_notes_of_store() {
     serve ai-memory.db
     export MNEME_ENDPOINTS=$url

@@ -83,7 +83,7 @@ enum ProjectTools {
         ).value
         let current = found.hits.filter { $0.supersededBy == nil }
         // A caller with a threshold of its own, such as a hook, gets nothing else.
-        let chosen = minScore == nil ? await ProjectRecall(current, of: query, in: project, call) : nil
+        let chosen = minScore == nil ? try await ProjectRecall(current, of: query, in: project, call) : nil
         let (hits, advice) = (Array((chosen?.hits ?? current).prefix(limit)), chosen?.advice ?? [])
         let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
         if lines.isEmpty { return joined([nothingRelevant] + advice, call.operations.hint(for: query, found)) }

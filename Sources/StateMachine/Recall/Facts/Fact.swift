@@ -9,16 +9,19 @@ struct Fact {
         "upgraded", "downgraded", "bumped", "raised", "lowered", "increased", "decreased", "reduced", "extended",
         "shortened", "dropped", "removed", "retired", "deprecated", "stopped", "reverted", "postponed", "rescheduled",
         "cancelled", "canceled", "abandoned", "gone", "formerly", "previously", "swapped", "ported", "rewritten",
-        "rewrote", "slipped", "lifted", "decommissioned", "discontinued", "obsolete", "correction", "updated",
+        "rewrote", "slipped", "lifted", "decommissioned", "discontinued", "obsolete", "correction", "replacing",
+        "adopted", "ended", "switching", "ditched", "upped", "reversed", "disabled", "relocated",
     ]
     private static let changePhrases: Set<String> = [
         "no longer", "no more", "any more", "took over", "takes over", "taken over", "handed over", "as of",
         "going forward", "rolled back", "went back", "pushed back", "shut down", "from today", "gave up", "has left",
+        "rather than", "back to",
     ]
 
     let row: Int64
     let memory: Memory
-    /// The words other than stop words.
+    private let tokens: [String]
+    /// The words other than stop words, without the ending of a plural.
     let words: Set<String>
     let reportsChange: Bool
 
@@ -28,7 +31,9 @@ struct Fact {
         self.row = row
         self.memory = memory
         let all = segmenter.words(of: memory.content).map { String(decoding: $0, as: UTF8.self) }
-        words = Set(all.filter { !RecallTerms.stopWords.contains($0) })
+        tokens = all
+        words = Set(
+            all.filter(Self.isContentWord).map { $0.utf8.count > 3 && $0.hasSuffix("s") ? String($0.dropLast()) : $0 })
         reportsChange =
             all.contains(where: Self.changeWords.contains)
             || zip(all, all.dropFirst()).contains { Self.changePhrases.contains("\($0) \($1)") }
@@ -38,6 +43,37 @@ struct Fact {
 
     /// Whether most of the text is ASCII. An English model finds all texts of another script alike.
     var mayBeEnglish: Bool { 2 * memory.content.utf8.count { $0 < 0x80 } > memory.content.utf8.count }
+
+    /// Whether one of `words` has a capital letter within a sentence, as the name of a tool or a person does.
+    func hasName(_ word: String) -> Bool {
+        let written = memory.content.split(separator: " ")
+        return zip(written, written.dropFirst()).contains { previous, own in
+            own.first?.isUppercase == true && previous.last?.isPunctuation == false && own.lowercased().hasPrefix(word)
+        }
+    }
+
+    /// Returns the words in whose place another fact has a different one, such as *audit* in *Audit logs are kept* and
+    /// *Access logs are kept*. The last word does not count, because it is usually the value that has changed.
+    func words(exchangedIn other: Fact) -> [String] {
+        let theirs = Set(other.positions(missingIn: self).flatMap(other.contexts))
+        return positions(missingIn: other).filter {
+            $0 < tokens.count - 1 && !theirs.isDisjoint(with: contexts(of: $0))
+        }
+        .map { tokens[$0] }
+    }
+
+    private func positions(missingIn other: Fact) -> [Int] {
+        let known = Set(other.tokens)
+        return tokens.indices.filter { Self.isContentWord(tokens[$0]) && !known.contains(tokens[$0]) }
+    }
+
+    /// Returns the two words before and the two after a position, with an empty word in its place.
+    private func contexts(of position: Int) -> [[String]] {
+        let (before, after) = (Array(tokens[..<position].suffix(2)), Array(tokens[(position + 1)...].prefix(2)))
+        return [before + [""], [""] + after].filter { $0.count == 3 && $0.contains(where: Self.isContentWord) }
+    }
+
+    private static func isContentWord(_ word: String) -> Bool { !word.isEmpty && !RecallTerms.stopWords.contains(word) }
 
     /// Returns the Dice coefficient of the words, from 0 to 1.
     func overlap(with other: Fact) -> Double {

@@ -3,14 +3,24 @@
 /// A fact follows the most similar earlier fact of its namespace. Nothing is stored, so the guess covers old data, uses
 /// only rows that the caller may see, and needs no other shard. docs/internals/ranking.md gives the rules.
 struct LaterFacts {
-    private static let similarityMin = 0.45
+    private enum Similarity {
+        static let min = 0.45
+        /// The lower bounds for a fact that reports a change, with and without a word of the earlier fact.
+        static let (minOfChangeWithWord, minOfChange) = (0.25, 0.35)
+        /// Below this, a fact that reports no change goes after the hit.
+        static let leading = 0.5
+        /// Below this, only the best follower of the hit itself goes before it.
+        static let close = 0.55
+        /// What a shared word or name adds to the cosine, if no other earlier neighbour has it.
+        static let (word, name, wordsMax) = (0.05, 0.15, 0.2)
+    }
     private static let neighboursMax = 12
     private static let factsPerHitMax = 3
     /// The vector searches of one recall. The best hits use them first.
-    private static let searchesMax = 24
+    private static let searchesMax = 16
     /// The same for a long list of hits, whose order a reranker may still change.
-    private static let searchesMaxOfLongList = 96
-    private static let shortListMax = 20
+    private static let searchesMaxOfLongList = 64
+    private static let longListMin = 20
 
     private typealias Neighbour = (fact: Fact, similarity: Double)
 
@@ -43,40 +53,67 @@ struct LaterFacts {
     /// Returns the current facts that follow a hit, directly or through each other, newest first.
     mutating func following(_ hit: RecallHit) throws(StoreError) -> [RecallHit.LaterFact]? {
         guard let row = hitRows[hit.memory.id], let first = try fact(row) else { return nil }
-        let matched = terms.count(in: first.memory.content)
         var found: [(fact: Fact, leads: Bool)] = []
         var open = [first]
         while let earlier = open.popLast() {
-            for later in try followers(of: earlier)
+            var acceptsDistant = earlier.row == row
+            for (later, similarity) in try followers(of: earlier)
             where later.row != row && !found.contains(where: { $0.fact.row == later.row }) {
-                // A fact that reports no change and fits the question less is probably about something else.
-                let leads = later.reportsChange || terms.count(in: later.memory.content) >= matched
+                let isClose = similarity >= (later.reportsChange ? Similarity.min : Similarity.close)
+                let isLikely = later.reportsChange || similarity >= Similarity.leading
+                let leads = (isClose || acceptsDistant && isLikely) && !hasOtherSubject(later, than: first)
+                guard leads || earlier.row == row else { continue }
+                if leads { acceptsDistant = false }
                 found.append((later, leads))
-                if leads { open.append(later) }
+                if leads, isClose || later.reportsChange { open.append(later) }
             }
         }
         found.sort { $0.leads == $1.leads ? $0.fact.isLater(than: $1.fact) : $0.leads }
         return found.prefix(Self.factsPerHitMax).map { RecallHit.LaterFact(memory: $0.fact.memory, leads: $0.leads) }
     }
 
-    /// Returns the facts whose most similar earlier fact is this one, or their corrections.
-    private mutating func followers(of earlier: Fact) throws(StoreError) -> [Fact] {
-        var found: [Fact] = []
-        for (later, similarity) in try neighbours(of: earlier)
-        where later.isLater(than: earlier) && similarity >= Self.similarityMin {
-            guard try neighbours(of: later).first(where: { later.isLater(than: $0.fact) })?.fact.row == earlier.row,
+    /// Whether a fact says the same kind of thing about something for which the query does not ask.
+    private func hasOtherSubject(_ later: Fact, than hit: Fact) -> Bool {
+        !later.reportsChange && terms.count(in: hit.words(exchangedIn: later).joined(separator: " ")) > 0
+    }
+
+    /// Returns the facts whose most similar earlier fact is this one, or their corrections, best first.
+    private mutating func followers(of earlier: Fact) throws(StoreError) -> [Neighbour] {
+        var found: [Neighbour] = []
+        for (later, base) in try neighbours(of: earlier) where later.isLater(than: earlier) {
+            let ofChange =
+                later.words.isDisjoint(with: earlier.words) ? Similarity.minOfChange : Similarity.minOfChangeWithWord
+            let least = later.reportsChange ? ofChange : Similarity.min
+            // The first condition is an upper bound, which saves most searches.
+            guard base + bonus(for: later.words, of: later, in: earlier) >= least,
+                let best = try predecessor(of: later), best.fact.row == earlier.row, best.similarity >= least,
                 let current = try fact(chains.chain(after: later.memory).last?.row ?? later.row)
             else { continue }
-            found.append(current)
+            found.append((current, best.similarity))
         }
-        return found
+        return found.sorted { $0.similarity > $1.similarity }
+    }
+
+    /// Returns the most similar earlier fact. A change often names what it replaces, and has little else in common.
+    private mutating func predecessor(of later: Fact) throws(StoreError) -> Neighbour? {
+        let earlier = try neighbours(of: later).filter { later.isLater(than: $0.fact) }
+        let rare = later.words.filter { word in earlier.count { $0.fact.words.contains(word) } == 1 }
+        return earlier.map { ($0.fact, $0.similarity + bonus(for: rare, of: later, in: $0.fact)) }.max { $0.1 < $1.1 }
+    }
+
+    private func bonus(for words: Set<String>, of later: Fact, in earlier: Fact) -> Double {
+        let shared = words.intersection(earlier.words).filter { $0.utf8.count > 2 }
+        guard Double(shared.count) * Similarity.word < Similarity.wordsMax else { return Similarity.wordsMax }
+        let names = shared.count { later.hasName($0) || earlier.hasName($0) }
+        return min(
+            Similarity.wordsMax, Double(names) * Similarity.name + Double(shared.count - names) * Similarity.word)
     }
 
     /// Returns the most similar facts of the same namespace, best first. Without a usable vector, they are sought
     /// among the hits, by their words.
     private mutating func neighbours(of own: Fact) throws(StoreError) -> [Neighbour] {
         if let known = knownNeighbours[own.row] { return known }
-        let searchesMax = query.limit > Self.shortListMax ? Self.searchesMaxOfLongList : Self.searchesMax
+        let searchesMax = query.limit >= Self.longListMin ? Self.searchesMaxOfLongList : Self.searchesMax
         guard knownNeighbours.count < searchesMax else { return [] }
         var found: [Neighbour] = []
         if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {

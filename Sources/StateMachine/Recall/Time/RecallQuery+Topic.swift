@@ -1,3 +1,5 @@
+// Recognizes questions that are answered by the dates of memories, and not by their texts.
+
 extension RecallQuery {
     /// Words that ask what went on, without saying in which matter.
     private static let activityWords: Set<String> = [
@@ -5,7 +7,7 @@ extension RecallQuery {
         "decisions", "discuss", "discussed", "talk", "talked", "learn", "learned", "note", "noted", "notes", "memories",
         "remembered", "finish", "finished", "leave", "left", "off", "stop", "stopped", "up", "last", "latest", "recent",
         "recently", "lately", "new", "time", "session", "progress", "summary", "summarize", "recap", "show", "list",
-        "anything", "everything", "since", "between", "ago", "got", "s", "what's",
+        "anything", "everything", "since", "between", "ago", "got", "s", "most", "newest", "previous", "unfinished",
     ]
 
     /// Whether the query names at most a time, as do *What did I work on yesterday?* and *Where did we leave off?*
