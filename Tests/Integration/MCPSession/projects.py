@@ -93,12 +93,12 @@ async def read(user: User) -> None:
         assert texts(answer) == ["Since June, everything ships on Thursdays"], answer
         answer = await call(shop, "recall", query="what food must I avoid")
         assert texts(answer) == ["(global) (weak match) I am allergic to peanuts"], answer
-        assert await call(shop, "recall", query="write a poem about autumn") == NOTHING
+        assert await call(shop, "recall", query="write a poem about autumn", min_score="0.33") == NOTHING
 
         answer = await call(engine, "recall", query=question)
         assert texts(answer) == ["We deploy on Mondays"], answer
         undo = (await call(engine, "forget", id=answer.split()[0])).partition("mneme ")[2]
-        assert await call(engine, "recall", query=question) == NOTHING
+        assert await call(engine, "recall", query=question, min_score="0.33") == NOTHING
         endpoint = f"--endpoints=unix:{user.home}/.local/share/mneme/node.sock"
         user.run(MNEME, *undo.split(), endpoint)
         assert texts(await call(engine, "recall", query=question)) == ["We deploy on Mondays"]
