@@ -1,8 +1,42 @@
 import Testing
 import TextFormats
 
+import struct RaftCore.SplitMix64
+
 /// Detection of credentials by their form.
 @Suite struct CredentialFilterTests {
+    private static let commands = [
+        "docker login -u ann -p § ghcr.io", "podman login \\\n  -p '§'", "az login -u ann -p §", "redis-cli -h db -a §",
+        "mongosh -u ann -p §", "sqlcmd -U sa -P §", "ldapsearch -x -w §", "unzip -P § a.zip", "7z x -p§ a.7z",
+        "openssl rsa -passin pass:§", "keytool -list -storepass §", "htpasswd -bc file ann §",
+        "htpasswd -nb ann § >file",
+        "smbclient //a/b -U ann%§", "echo § | docker login --password-stdin", "rabbitmqctl add_user ann §",
+        "mysqldump -p§ shop", "curl -uann:§ host", "aws configure set aws_secret_access_key §", "tool --pass §",
+        "password: §", "PGPASSWORD=§ psql", #"let token: &str = "§";"#, "http -a ann:§ host", "ssh-keygen -N §",
+    ]
+    private static let code = [
+        "{ password: string }", "login(password: string, token?: string): void", "let password: String?",
+        "token: Optional[str] = None", "password: Option<String>,", "fn f(password: &str)", "password VARCHAR(255)",
+        #"password = os.environ["DB"]"#, "const token = await fetchToken();", "token = read_token(path)",
+        "apiKey: process.env.KEY,", "self.password = password", "password: user.password,",
+        "password: z.string().min(8)",
+        "token: ${{ secrets.NPM }}", #"docker login -p "$PASSWORD""#, "PASSWORD=<your password>", "token: AccessToken;",
+        "docker login && docker run -u 1000:1000 -p 8080:80 web", "mkdir -p build/out", "ssh -p 2222 host",
+        "redis-cli -p 6379", "psql --password --host db", "postgres://me:${PASSWORD}@db",
+        "docker run --name mongo -p 27017:27017 mongo",
+    ]
+
+    @Test func `passwords of commands are replaced and code stays, in any order`() throws {
+        let filter = try CredentialFilter()
+        var random = SplitMix64(seed: 1)
+        let secrets = ["sunshine", "Tr0ub4dor", "correct.horse", "$tring99", "stringent", "Pa(ss)w0rd!", "None4you"]
+        for (command, code) in zip(Self.commands + Self.commands, Self.code + Self.code.shuffled(using: &random)) {
+            let secret = random.pick(secrets)
+            var text = [command.replacing("§", with: secret), code].shuffled(using: &random).joined(separator: "\n")
+            #expect(filter.redact(&text) == 1 && !text.contains(secret) && text.contains(code), "\(text)")
+        }
+    }
+
     @Test func `the filter replaces credentials and keeps ordinary text`() throws {
         let (filter, secret) = (try CredentialFilter(), "q7Zk2Lw9Xv4Tn8Rb3Yc6")
         let forms = [

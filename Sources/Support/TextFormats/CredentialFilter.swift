@@ -7,13 +7,55 @@ public struct CredentialFilter: Sendable {
         "password|passwd|passphrase|pwd|[_-]pass|secret|token|credentials?|(?:api|access|private|account)[_ -]?key"
         + #"|(?<!primary|foreign|sort|partition|cache)_key|(?-i:\bPASS(?==))"#
     /// What stands between a name and its value in settings, source code, escaped JSON and Markdown.
-    private static let assignment = #"[\\"'*`]{0,3}[ \t]{0,20}(?:: ?str(?:ing)? ?=|:=|=>|[:=])(?:\*\*)?[ \t]{0,20}"#
-    private static let value = #"(?!\[credential\])(?:\\?"[^"\n]{1,500}"|'[^'\n]{1,500}'|[^\s"']{4,})"#
+    private static let assignment =
+        #"[\\"'*`]{0,3}[ \t]{0,20}"#
+        + #"(?:: ?(?:&?str(?:ing)?\??|SecretStr|Optional\[str\]|str \| None) ?=|:=|=>|[:=])(?:\*\*)?[ \t]{0,20}"#
+    private static let types =
+        "string|str|number|boolean|bool|u?int(?:eger|32|64)?|bytes?|text|char|varchar|any|unknown|object|buffer|data"
+        + "|uuid|secretstr|secretstring|securestring|null|nil|none|undefined|true|false"
+    /// What source code has in the place of a secret.
+    private static let code = [
+        // A type or a constant.
+        #"(?i:(?:[&*]|\[\])?(?:\#(types))(?:\[\]|\(\d+\))?[?!]?)\#(end)"#,
+        #"(?:Option|Optional|Vec|Array|[Ll]ist|[Dd]ict|Map|Mapped|Record|Promise|Annotated|Secret)[<\[]"#,
+        #"[A-Z][A-Za-z]{0,30}(?:Token|Key|Credentials?)(?:[;,)]| [}|])"#,
+        // A variable of a shell or a template, or a placeholder.
+        #"["']?(?:\$\{?[A-Z_]{2,60}\}?|\$\{[\w.]{1,60}\}|<[A-Za-z_ -]{1,40}>)["']?\#(end)"#, #"["']?(?:\$\(|\$?\{\{)"#,
+        // A call, a member or a variable.
+        #"await |[A-Za-z_][A-Za-z_.:]{1,60}[(\[](?:["')]|[A-Za-z_.]{1,40}[,)\]]\#(end)|\d{1,3}\)\#(end))"#,
+        #"(?:self|this|process|import|os|env|req|request|config|settings|args|options|props|var)\.[A-Za-z_]"#,
+        #"[a-z][A-Za-z_.]{0,60}\.[A-Za-z_]{0,30}(?i:password|token|secret|key)\#(end)"#,
+        #"(?:(?<= = )(?:password|token)|api_key|apiKey|(?:password|token)[,;)])\#(end)"#,
+    ].joined(separator: "|")
+    private static let end = #"(?=[,;:.)}\]>`]{0,5}(?:\s|\z))"#
+    private static let isSecret = #"(?!\[credential\]|(?-i:\#(code)))"#
+    private static let value = #"\#(isSecret)(?:\\?"[^"\n]{1,500}"|'[^'\n]{1,500}'|[^\s"']{4,})"#
+    /// The other arguments of a command, which may continue on further lines.
+    private static let arguments = #"(?:\\\n|[^\n|;&]){0,200}?"#
+    /// Commands, and what comes directly before a password among their arguments.
+    private static let commands = [
+        (#"(?:docker|podman|buildah|skopeo|nerdctl|oras|registry|az|acr|oc|cf) login"#, "-p[ =]?"),
+        (#"mongo(?:sh|dump|restore|export|import)?|cqlsh|cypher-shell|useradd|usermod"#, "-p ?"),
+        (#"mysql\w{0,10}|mariadb|7z[az]?|rar|unrar"#, "-p"), ("redis-cli|valkey-cli", "(?:-a|AUTH|auth) "),
+        (#"sqlcmd|bcp|zip|unzip|ipmitool|mosquitto_[ps]ub"#, "-P ?"), ("ssh-keygen", "-[NP] "),
+        (#"ldap[a-z]{3,7}|add-(?:generic|internet)-password"#, "-w ?"), ("openssl", "(?:-k |pass:)"),
+        ("keytool|jarsigner", "-(?:src|dest)?storepass "), ("keytool|jarsigner", "-(?:src|dest)?keypass "),
+        ("smbclient", #"-U ?[^\s%]{1,100}%"#), ("https?(?= )|xh", #"(?:-a|--auth) [^\s:]{1,100}:"#),
+        ("curl", #"(?:-u|-U |--user=|--proxy-user )[^\s:]{1,100}:"#), ("lftp", #"-u [^\s,]{1,100},"#),
+        (
+            "htpasswd|mosquitto_passwd",
+            #"-(?:(?=\w{0,4}n)\w{0,4}b\w{0,4}|(?!\w{0,4}n)\w{0,4}b\w{0,4}(?: -\w)*+ \S+) \S+ "#
+        ),
+        ("rabbitmqctl", #"(?:add_user|change_password) \S+ "#), ("gh secret set", "(?:-b|--body) "),
+        ("sqlplus", #"\w{1,100}/"#), ("nmcli|mysqladmin|influx", "-?password "),
+        ("config(?:ure)? set", #"\S{0,100}(?i:password|token|secret_access_key) "#),
+    ]
     /// The first group of each pattern is the text before the credential, which stays.
     private static let patterns = [
         #"()-----BEGIN [A-Z ]{0,30}PRIVATE KEY[A-Z ]{0,10}-----[\s\S]*?(?:-----END [A-Z ]{1,50}-----|\z)"#,
         // The password in a URL, and in the option of curl.
-        #"(://[^\s/:@]{0,100}:)[^\s/]{1,200}(?=@)"#, #"(\s(?:-u|--user) ["']?[^\s:]{1,100}:)[^\s"']+"#,
+        #"(://[^\s/:@]{0,100}:)(?!\$\{\w+\}@)[^\s/]{1,200}(?=@)"#,
+        #"(\s(?:-u|--user) ["']?[^\s:]{1,100}:)(?!(?<=\d:)\d+\s)\#(isSecret)[^\s"']+"#,
         // The address of a Slack webhook is its key.
         #"(hooks\.slack\.com/services/)[\w/]+"#,
         // Keys with the prefix of their issuer, and JSON Web Tokens.
@@ -24,9 +66,10 @@ public struct CredentialFilter: Sendable {
         // The value of a setting or an option whose name suggests a secret.
         #"(?i)((?:\#(names))(?:[_-]\w{1,30})?\#(assignment))\#(value)"#,
         #"(?i)(<(?:\#(names))>)[^<\s]{4,500}(?=</)"#, #"(?i)(\b(?:password|identified by) )'[^'\n]{1,500}'"#,
-        #"(\b(?:mysql|mariadb)[^\n]{0,200}? -p|\bsshpass -p ?)\#(value)"#,
-        #"(?i)(--[a-z-]{0,20}(?:\#(names)) |\b(?:password|passphrase) is:? )\#(value)"#,
-        #"(?i)(\b(?:\#(names)) (?:is:? )?)(?=\S{0,100}\d)\S{8,}"#,
+        #"(\bsshpass -p ?|\brequirepass |\bmachine \S+\s+login \S+\s+password )\#(value)"#,
+        #"(\becho (?:-n )?)\#(value)(?= ?\|\#(arguments)(?:--password-stdin|--with-token|sudo -S|chpasswd))"#,
+        #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)|\b(?:password|passphrase) is:? )\#(value)"#,
+        #"(?i)(\b(?:\#(names)) (?:is:? )?)\#(isSecret)(?=\S{0,100}\d)\S{8,}"#,
         // A long run of both cases and digits. Commit hashes and UUIDs have only one case.
         #"()(?<![\w+-])(?=[\w+-]{0,100}[a-z])(?=[\w+-]{0,100}[A-Z])(?=(?:[A-Za-z_+-]{0,100}\d){3})[\w+-]{32,}=*"#,
     ]
@@ -34,7 +77,10 @@ public struct CredentialFilter: Sendable {
     private let expressions: [NSRegularExpression]
 
     /// Compiles the patterns, which takes some milliseconds.
-    public init() throws { expressions = try Self.patterns.map { try NSRegularExpression(pattern: $0) } }
+    public init() throws {
+        let options = Self.commands.map { #"(\b(?:\#($0))\b\#(Self.arguments)\s\#($1))(?!-|[\d.]+:\d)\#(Self.value)"# }
+        expressions = try (Self.patterns + options).map { try NSRegularExpression(pattern: $0) }
+    }
 
     /// Replaces the credentials in `text`, and returns their number.
     public func redact(_ text: inout String) -> Int {
