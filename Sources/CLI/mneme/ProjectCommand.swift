@@ -77,6 +77,9 @@ struct ProjectCommand: ParsableCommand {
             print(client.json ? document.text : summary)
             guard moved.count == steps.count else { throw ExitCode(ExitStatus.failure) }
             guard !dryRun, ids.isEmpty else { return }
+            do { try await move.copyCaptureLedger(from: from, to: to) } catch {
+                Console.error("warning: conversations that were removed from \(from) may be captured again: \(error)")
+            }
             try await resolver.follow(checkout, from: from, to: to)
             if checkout.isKnownProject, try await resolver.project(of: checkout, to: .inspect).namespace == from {
                 Console.error(

@@ -31,7 +31,7 @@ enum Omission: String, CaseIterable, Error {
     case otherBranch = "other_branch"
     case tool, thinking, hidden
     case noText = "no_text"
-    case repeated, outdated, failed
+    case repeated, outdated, removed, failed
 }
 
 /// A chat, an agent's session, one day of a channel, or a note.
@@ -41,6 +41,10 @@ struct Conversation {
         var label: String?
         var text: String
         var time: Instant?
+        /// Identifies a message of an agent's session without revealing its text.
+        var key: String?
+
+        func key(ofPiece index: Int) -> String? { key.map { "\($0) \(index)".fingerprint } }
     }
 
     /// The text of one memory.
@@ -48,6 +52,8 @@ struct Conversation {
         var text = ""
         /// The number of messages that begin in this part.
         var messages = 0
+        /// The keys of the pieces of messages in this part.
+        var keys: [String] = []
         var time: Instant?
     }
 
@@ -64,16 +70,27 @@ struct Conversation {
     var updatedAt: Instant?
     /// Whether it has fewer messages than `--min-messages`.
     var isShort = false
+    /// The keys of pieces that were stored before and then removed by the user.
+    var removedKeys = Set<String>()
     private(set) var messages: [Message] = []
     private(set) var omitted: [Omission: Int] = [:]
 
     init(_ format: MineFormat) { self.format = format }
 
     /// Adds a message. One without text is counted as left out for the reason `otherwise`.
-    mutating func add(_ text: String, by label: String?, at time: Instant? = nil, otherwise: Omission = .noText) {
+    mutating func add(
+        _ text: String, by label: String?, at time: Instant? = nil, otherwise: Omission = .noText, key: String? = nil
+    ) {
         let text = PlainText.withoutControls(text)
         guard !text.allSatisfy(\.isWhitespace) else { return omit(otherwise) }
-        messages.append(Message(label: label.map(Self.line), text: text, time: time))
+        messages.append(Message(label: label.map(Self.line), text: text, time: time, key: key))
+    }
+
+    /// Leaves out the messages at some indices, because the user went back to an earlier point.
+    mutating func abandon(where isAbandoned: (Int) -> Bool) {
+        let kept = messages.indices.filter { !isAbandoned($0) }.map { messages[$0] }
+        omit(.otherBranch, count: messages.count - kept.count)
+        messages = kept
     }
 
     mutating func omit(_ reason: Omission, count: Int = 1) { if count > 0 { omitted[reason, default: 0] += count } }
@@ -86,21 +103,30 @@ struct Conversation {
     }
 
     var title: String {
-        let names = [name, messages.first { $0.label == "user" }?.text ?? "", messages.first?.text ?? ""]
+        let kept = removedKeys.isEmpty ? messages : messages.filter { !isRemoved($0.key(ofPiece: 0)) }
+        // A client's name for a session may quote a removed message.
+        let own = kept.count == messages.count ? name : ""
+        let names = [own, kept.first { $0.label == "user" }?.text ?? "", kept.first?.text ?? ""]
         return names.lazy.map(Self.line).first { !$0.isEmpty } ?? "Conversation"
     }
 
     /// The messages in order, in parts of at most `partBytesMax` bytes. Only a message that is longer than a part is
     /// divided. Parts are filled from the start, so a conversation that grows keeps all but its last part.
+    /// A removed piece keeps its space, so that no other text moves to another memory. A part can thus be empty.
     var parts: [Part] {
-        var parts: [Part] = []
+        var (parts, size) = ([Part](), 0)
         for message in messages {
             let room = Self.partBytesMax - (message.label.map { "[\($0), continued]: \n".utf8.count } ?? 0)
             for (index, piece) in PlainText.pieces(of: message.text, bytesMax: room).enumerated() {
                 let text = message.label.map { "[\($0)\(index > 0 ? ", continued" : "")]: \(piece)\n" } ?? piece
-                if parts.last.map({ $0.text.utf8.count + text.utf8.count > Self.partBytesMax }) ?? true {
+                size += text.utf8.count
+                if parts.isEmpty || size > Self.partBytesMax {
+                    size = text.utf8.count
                     parts.append(Part(time: parts.isEmpty ? createdAt ?? message.time : message.time ?? createdAt))
                 }
+                let key = message.key(ofPiece: index)
+                if isRemoved(key) { continue }
+                if let key { parts[parts.count - 1].keys.append(key) }
                 parts[parts.count - 1].text += text
                 if index == 0 { parts[parts.count - 1].messages += 1 }
             }
@@ -108,8 +134,10 @@ struct Conversation {
         return parts
     }
 
+    private func isRemoved(_ key: String?) -> Bool { key.map(removedKeys.contains) == true }
+
     /// Returns the start of a text as one short line.
-    private static func line(_ text: String) -> String {
+    static func line(_ text: String) -> String {
         let start = PlainText.withoutControls(String(text.drop(while: \.isWhitespace).prefix(1_000)))
         return WrittenText.trimmed(
             start.split(whereSeparator: \.isWhitespace).joined(separator: " ").cut(toBytes: titleBytesMax))

@@ -18,6 +18,8 @@ final class MinedNamespace {
         /// The fingerprint of the imported text.
         let fingerprint: String
         let opening: String
+        /// Whether the title quotes the first message.
+        let isTitledByOpening: Bool
         let isEdited: Bool
         let updatedAt: Instant?
 
@@ -29,12 +31,15 @@ final class MinedNamespace {
             part = metadata["mined_part"]?.integerValue ?? 1
             fingerprint = metadata["mined_hash"]?.stringValue ?? current
             opening = MinedNamespace.opening(of: memory.string("content"))
+            let firstLine = memory.string("content").trimmingPrefix("[user]: ").prefix(200).prefix { $0 != "\n" }
+            isTitledByOpening = title.hasPrefix(Conversation.line(String(firstLine)))
             isEdited = fingerprint != current
             updatedAt = metadata.time("mined_updated_at")
         }
     }
 
     let name: String
+    var ledger: CaptureLedger?
     /// The fingerprint of each conversation that this run has read, by its key.
     var seen: [String: (fingerprint: String, updatedAt: Instant?)] = [:]
     private var titles = Set<String>()
@@ -59,7 +64,13 @@ final class MinedNamespace {
         return !first.isEmpty && !first.contains { $0.title.hasPrefix(title) || $0.opening == opening }
     }
 
+    func removedKeys(of conversation: Conversation) -> Set<String> {
+        let stored = conversations[Self.key(conversation.format.source, conversation.id)] ?? []
+        return ledger?.removedKeys(exceptIn: stored.map(\.id)) ?? []
+    }
+
     func add(_ memory: JSONValue) {
+        ledger?.found(memory.string("id"))
         titles.insert(memory.string("title"))
         guard let source = memory["metadata"]?["mined_from"]?.stringValue else { return }
         let stored = Stored(memory)

@@ -21,6 +21,8 @@ final class Miner {
     private var namespaces: [String: MinedNamespace] = [:]
     /// The new memories that have not been sent yet.
     private var batch: [(memory: JSONValue, messages: Int)] = []
+    /// The memories whose text the node has refused.
+    private var refusedIDs = Set<String>()
 
     init(_ call: Invocation, tier: String) throws {
         filter = call.flag("redact") ? try CredentialFilter() : nil
@@ -47,6 +49,7 @@ final class Miner {
         progress.show("importing conversations")
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
         let namespace = try await namespace(call["namespace"] ?? conversation.format.defaultNamespace)
+        conversation.removedKeys = namespace.removedKeys(of: conversation)
         let (parts, source) = (conversation.parts, conversation.format.source)
         guard let first = parts.first else {
             return summary.skip(conversation, conversation.isShort ? .tooShort : .noText)
@@ -60,6 +63,7 @@ final class Miner {
         if let time = conversation.updatedAt, stored.contains(where: { time < $0.updatedAt ?? time }) {
             return summary.skip(conversation, .outdated)
         }
+        summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
         stored = try await write(parts, of: conversation, id: id, over: stored, in: namespace)
     }
 
@@ -72,6 +76,11 @@ final class Miner {
         let fingerprint = parts.map(\.text.fingerprint).joined().fingerprint
         let opening = MinedNamespace.opening(of: parts[0].text)
         var id = conversation.id.isEmpty ? start.fingerprint : conversation.id
+        // A session keeps its id when its first message is taken back, removed, or no longer counts as the user's.
+        let isIDReliable =
+            conversation.format == .markdown
+            || (conversation.messages[0].key != nil
+                && (namespace.ledger != nil || conversation.omitted[.otherBranch] != nil))
         while true {
             let key = MinedNamespace.key(conversation.format.source, id)
             if let earlier = namespace.seen[key] {
@@ -81,9 +90,7 @@ final class Miner {
                     try await flush()
                     break
                 }
-            } else if conversation.format == .markdown
-                || !namespace.holdsAnother(than: conversation.title, opening, at: key)
-            {
+            } else if isIDReliable || !namespace.holdsAnother(than: conversation.title, opening, at: key) {
                 break
             }
             id += "#" + opening
@@ -100,7 +107,7 @@ final class Miner {
         let byPart = Dictionary(grouping: stored, by: \.part)
         var title = byPart[1]?.first?.title
         var current: [MinedNamespace.Stored] = []
-        for (number, part) in zip(1..., parts) {
+        for (number, part) in zip(1..., parts) where !part.text.isEmpty {
             let fingerprint = part.text.fingerprint
             let metadata = JSONValue.present([
                 "mined_from": .string(conversation.format.source), "mined_id": .string(id),
@@ -109,21 +116,39 @@ final class Miner {
             ])
             let candidates = byPart[number] ?? []
             summary.messagesKept += part.messages
+            let isInLedger = namespace.ledger != nil && !part.keys.isEmpty
+            var memory: MinedNamespace.Stored?
             if let old = candidates.first(where: { $0.fingerprint == fingerprint })
-                ?? candidates.first(where: { !$0.isEdited }), let new = try await update(old, to: part, metadata)
+                ?? candidates.first(where: { !$0.isEdited })
             {
-                current.append(new)
-                continue
+                let isRenamed =
+                    number == 1 && !part.keys.isEmpty && old.isTitledByOpening && !old.isEdited
+                    && old.opening != MinedNamespace.opening(of: part.text)
+                if isRenamed { title = namespace.reserve(conversation.title) }
+                memory = try await update(old, to: part, titled: isRenamed ? title : nil, metadata)
+                if memory == nil, isInLedger {
+                    refused(old.id, old.title, "it was edited or removed during this run", messages: part.messages)
+                    memory = old
+                }
             }
-            let name = namespace.reserve(number == 1 ? conversation.title : "\(title ?? "") (part \(number))")
-            title = title ?? name
-            current.append(try await create(part, titled: name, metadata, in: namespace.name))
+            if memory == nil {
+                let first = title ?? conversation.title
+                let name = namespace.reserve(number == 1 ? conversation.title : "\(first) (part \(number))")
+                title = title ?? (number == 1 ? name : first)
+                memory = try await create(part, titled: name, metadata, in: namespace.name)
+            }
+            guard let memory else { continue }
+            if isInLedger { namespace.ledger?.set(memory.expiresAt == nil ? part.keys : nil, of: memory.id) }
+            current.append(memory)
         }
         for memory in current { summary.noteExpiry(memory.expiresAt) }
         let used = Set(current.map(\.id))
         let rest = stored.filter { !used.contains($0.id) }
         summary.edited += (current + rest).count(where: \.isEdited)
-        for memory in rest where !memory.isEdited { try await archive(memory) }
+        for memory in rest where !memory.isEdited {
+            try await archive(memory)
+            namespace.ledger?.set(nil, of: memory.id)
+        }
         return current + rest.filter(\.isEdited)
     }
 
@@ -147,6 +172,7 @@ final class Miner {
         let store = try await connected().store
         var cursor = ""
         do {
+            if CaptureLedger.isKept(in: name) { namespace.ledger = try await ledger(of: name, in: store) }
             repeat {
                 let query = [("namespace", name), ("limit", "500"), ("cursor", cursor)]
                 let page = try await store.get("/api/v1/memories", query)
@@ -157,6 +183,17 @@ final class Miner {
             progress.note("warning: this key cannot read \(name), so conversations imported earlier are not updated")
         }
         return namespace
+    }
+
+    private func ledger(of namespace: String, in store: StoreClient) async throws -> CaptureLedger? {
+        do { return try await CaptureLedger(of: namespace, in: store) } catch {
+            // Only its text tells a missing feature level from an outage.
+            guard (error as? ErrorResponse)?.status == 404 || "\(error)".contains("needs feature level") else {
+                throw error
+            }
+            progress.note("warning: this store has no records yet, so conversations that were removed are stored again")
+            return nil
+        }
     }
 
     private func create(
@@ -185,6 +222,15 @@ final class Miner {
     }
 
     private func flush() async throws {
+        try await sendBatch()
+        for namespace in namespaces.values {
+            for body in namespace.ledger?.takeWrites(except: refusedIDs) ?? [] {
+                try await connected().store.send("POST", "/api/v2/write", body)
+            }
+        }
+    }
+
+    private func sendBatch() async throws {
         guard !batch.isEmpty else { return }
         let (store, importer) = try await connected()
         try await store.node?.ensureRunning(until: .now + StoreClient.startTimeout)
@@ -193,7 +239,7 @@ final class Miner {
         for (memory, messages) in batch where report.memories < batch.count {
             let id = memory.string("id")
             guard let reason = (report.errors + report.notes).first(where: { $0.contains(id) }) else { continue }
-            refused(memory.string("title"), reason.replacing(id + ": ", with: ""), messages: messages)
+            refused(id, memory.string("title"), reason.replacing(id + ": ", with: ""), messages: messages)
         }
         batch = []
     }
@@ -201,7 +247,7 @@ final class Miner {
     /// Updates the text of a part, and raises its tier to that of this run.
     /// - Returns: nil if the memory was edited or removed during this run.
     private func update(
-        _ old: MinedNamespace.Stored, to part: Conversation.Part, _ metadata: JSONValue
+        _ old: MinedNamespace.Stored, to part: Conversation.Part, titled title: String?, _ metadata: JSONValue
     ) async throws -> MinedNamespace.Stored? {
         let isChanged = old.fingerprint != metadata.string("mined_hash")
         let isRaised = MemoryInput.tiers.drop { $0 != old.tier }.dropFirst().contains(tier)
@@ -218,6 +264,7 @@ final class Miner {
         }
         let fields = JSONValue.present([
             "content": isChanged ? .string(part.text) : nil, "tier": isRaised ? .string(tier) : nil, "metadata": merged,
+            "title": .optional(title),
         ])
         do {
             // A correction of the earlier text would hide the new one. This comes first, so that a rerun repeats it.
@@ -229,7 +276,7 @@ final class Miner {
             summary.updated += 1
             return MinedNamespace.Stored(updated)
         } catch  where error is ErrorResponse || error is ToolError {
-            refused(old.title, "\(error)", messages: isChanged ? part.messages : 0)
+            refused(old.id, old.title, "\(error)", messages: isChanged ? part.messages : 0)
             return old
         }
     }
@@ -244,7 +291,8 @@ final class Miner {
         }
     }
 
-    private func refused(_ title: String, _ reason: String, messages: Int) {
+    private func refused(_ id: String, _ title: String, _ reason: String, messages: Int) {
+        refusedIDs.insert(id)
         fail("cannot store '\(title)': \(reason)")
         summary.messagesKept -= messages
         summary.omit(.failed, messages)

@@ -1,22 +1,35 @@
 import JSON
+import MCPRelay
 import TextFormats
 
 /// Collects the records of a session of Claude Code or Codex. It keeps what the user and the agent said to each other.
 struct Transcript {
-    /// The prefixes of the texts that Claude Code and Codex insert into a session as user messages.
-    private static let insertions = [
-        "<system-reminder>", "<local-command-", "<task-notification>", "<ide_", "<bash-stdout>", "<bash-stderr>",
-        "<environment_context>", "<user_instructions>", "<turn_aborted>", "# AGENTS.md instructions",
-    ]
+    private static let uuidLength = 36
 
     private var claudeCode = Conversation(.claudeCode)
     private var codex = Conversation(.codex)
     private var format: MineFormat?
     private var hasOwnTitle = false
     private var messageIDs = Set<String>()
+    private var replies = UserReplies()
+    private var tree = SessionTree()
+    /// The place in `tree` of each message of Claude Code.
+    private var places: [Int?] = []
+    /// The index of the first message of each turn of Codex.
+    private var turns: [Int] = []
+    /// The Codex session with which this one begins, which for a fork is its origin.
+    private var origin = ""
+    /// The number of records with a role so far, whether they are kept or not.
+    private var position = 0
 
     /// The session, or nil if no record belonged to one.
-    var conversation: Conversation? { format.map { $0 == .codex ? codex : claudeCode } }
+    var conversation: Conversation? {
+        guard format == .claudeCode else { return format.map { _ in codex } }
+        var session = claudeCode
+        let abandoned = tree.abandoned
+        session.abandon { places[$0].map(abandoned.contains) == true }
+        return session
+    }
 
     mutating func add(_ record: JSONValue) {
         if let message = record["message"], let content = message["content"],
@@ -33,14 +46,21 @@ struct Transcript {
         case "session_meta":
             format = .codex
             // A forked session repeats the header of its origin after its own.
-            if codex.id.isEmpty { codex.id = record["payload"]?.string("id") ?? "" }
+            origin = record["payload"]?.string("id") ?? ""
+            if codex.id.isEmpty { codex.id = origin }
+        case "event_msg" where record["payload"]?["type"] == "thread_rolled_back":
+            let undone = turns.suffix(max(0, record["payload"]?.integer("num_turns") ?? 0))
+            if let start = undone.first { codex.abandon { $0 >= start } }
+            turns.removeLast(undone.count)
         case "response_item":
             format = .codex
             add(codex: record["payload"] ?? .null, at: record.time("timestamp"))
         // Early versions of Codex wrote a header without a type, and then bare items.
         case "" where record["instructions"] != nil && record["timestamp"] != nil:
             (codex.id, codex.createdAt) = (record.string("id"), record.time("timestamp"))
+            origin = codex.id
         default:
+            tree.add(record)
             if record["type"] == "message", record["role"] != nil, !codex.id.isEmpty { format = .codex }
             if format == .codex { add(codex: record, at: nil) }
         }
@@ -55,45 +75,45 @@ struct Transcript {
             claudeCode.id = record.string("sessionId") + "/" + record.firstString("agentId", "uuid")
         }
         if let id = record["uuid"]?.stringValue, !messageIDs.insert(id).inserted { return claudeCode.omit(.repeated) }
-        if record["isMeta"] == true || record["isCompactSummary"] == true { return claudeCode.omit(.hidden) }
+        position += 1
+        if record["isMeta"] == true || record["isCompactSummary"] == true {
+            tree.add(record)
+            return claudeCode.omit(.hidden)
+        }
         let role = (record["message"]?["role"] ?? record["type"]) == "assistant" ? "assistant" : "user"
-        Self.add(ContentBlocks(content, documents: ["plan"]), by: role, at: record.time("timestamp"), to: &claudeCode)
+        let (blocks, id) = (ContentBlocks(content, documents: ["plan"]), record.string("uuid"))
+        let (typed, omission) = Self.text(of: blocks, by: role, from: .claude)
+        let isPrompt = role == "user" && record["message"] != nil && blocks.omission != .tool && !typed.isEmpty
+        let place = tree.add(record, isPrompt: isPrompt)
+        claudeCode.add(
+            (replies.texts(inClaudeCode: record) + [typed]).joinedLines, by: role, at: record.time("timestamp"),
+            otherwise: omission, key: id.count == Self.uuidLength ? id : "\(claudeCode.id) \(position) \(id)")
+        if places.count < claudeCode.messages.count { places.append(place) }
     }
 
     private mutating func add(codex item: JSONValue, at time: Instant?) {
         let (type, role) = (item.string("type"), item.string("role"))
         if type == "reasoning" { return codex.omit(.thinking) }
-        if type.hasSuffix("_call") || type.hasSuffix("_output") { return codex.omit(.tool) }
+        if type.hasSuffix("_call") || type.hasSuffix("_output") {
+            let key = origin + " " + item.string("call_id")
+            return codex.add(replies.texts(inCodex: item).joinedLines, by: "user", at: time, otherwise: .tool, key: key)
+        }
         guard type == "message" else { return }
         guard role == "user" || role == "assistant" else { return codex.omit(.hidden) }
-        Self.add(ContentBlocks(item["content"]), by: role, at: time, to: &codex)
+        position += 1
+        let blocks = ContentBlocks(item["content"])
+        let (text, omission) = Self.text(of: blocks, by: role, from: .codex)
+        let hasImage = item.rows("content").contains { $0["type"] == "input_image" }
+        if role == "user", !text.isEmpty || hasImage { turns.append(codex.messages.count) }
+        // Items have no ids. The length tells a fork's own messages from the later ones of its origin.
+        let key = "\(origin) \(position) \(blocks.texts.joinedLines.utf8.count)"
+        codex.add(text, by: role, at: time, otherwise: omission, key: key)
     }
 
-    private static func add(_ blocks: ContentBlocks, by role: String, at time: Instant?, to session: inout Conversation)
+    /// Returns what was said, and the reason to give if that is nothing.
+    private static func text(of blocks: ContentBlocks, by role: String, from client: AgentClient) -> (String, Omission)
     {
-        let texts = role == "user" ? blocks.texts.map(typedText) : blocks.texts
-        session.add(texts.joinedLines, by: role, at: time, otherwise: texts == blocks.texts ? blocks.omission : .hidden)
-    }
-
-    /// Returns the part of a block that the user typed. A slash command counts only if it has arguments.
-    private static func typedText(_ block: String) -> String {
-        var text = block.drop(while: \.isWhitespace)
-        if text.hasPrefix("<command-") {
-            let arguments = element("command-args", in: text)
-            return arguments.isEmpty ? "" : element("command-name", in: text) + " " + arguments
-        }
-        guard insertions.contains(where: text.hasPrefix) else { return block }
-        while insertions.contains(where: text.hasPrefix) {
-            let name = text.dropFirst().prefix { $0 != ">" }
-            guard text.first == "<" else { return "" }
-            guard let end = text.firstRange(of: "</\(name)>") else { break }
-            text = text[end.upperBound...].drop(while: \.isWhitespace)
-        }
-        return String(text)
-    }
-
-    private static func element(_ name: String, in text: Substring) -> String {
-        guard let start = text.firstRange(of: "<\(name)>")?.upperBound else { return "" }
-        return String(text[start..<(text[start...].firstRange(of: "</\(name)>")?.lowerBound ?? text.endIndex)])
+        let texts = role == "user" ? blocks.texts.map { TypedText.of($0, from: client) } : blocks.texts
+        return (texts.joinedLines, texts == blocks.texts ? blocks.omission : .hidden)
     }
 }

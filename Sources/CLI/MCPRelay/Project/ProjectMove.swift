@@ -12,6 +12,9 @@ public struct ProjectMove {
         let updatedAt: String
     }
 
+    /// The start of the key of each record that capture keeps about a memory.
+    public static let ledgerKeyPrefix = "captured/"
+
     private let client: MemoryClient
 
     public init(_ client: MemoryClient) { self.client = client }
@@ -43,6 +46,26 @@ public struct ProjectMove {
                 return ids[0]
             })
         return steps.filter { chosen.isEmpty || chosen.contains($0.id) }.sorted { $0.updatedAt < $1.updatedAt }
+    }
+
+    /// Copies the records by which capture knows what was removed, so that it stays out of the target too.
+    public func copyCaptureLedger(from source: String, to target: String) async throws(ClientError) {
+        let space = { (project: String) in
+            JSONValue.strings(project.split(separator: "/").map(String.init) + ["conversations"])
+        }
+        let read: JSONValue = ["space": space(source), "key_prefix": .string(Self.ledgerKeyPrefix), "limit": 1_000]
+        var cursor: JSONValue?
+        repeat {
+            let reads: JSONValue = ["reads": [read.adding("cursor", cursor)]]
+            let page = try await client.document("POST", "/api/v2/read", body: reads.objectValue)["results"]?
+                .arrayValue?.first
+            let steps = (page?["records"]?.arrayValue ?? []).map { record -> JSONValue in
+                ["op": "put", "space": space(target), "key": record["key"] ?? "", "value": record["value"] ?? .null]
+            }
+            let writes: JSONValue = ["steps": .array(steps)]
+            if !steps.isEmpty { _ = try await client.document("POST", "/api/v2/write", body: writes.objectValue) }
+            cursor = page?["cursor"]
+        } while cursor?.stringValue != nil
     }
 
     /// Moves one memory. If its title is in use at the target, the start of its id is appended.

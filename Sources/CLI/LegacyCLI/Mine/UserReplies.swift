@@ -1,0 +1,62 @@
+import JSON
+import TextFormats
+
+/// Finds what the user said in the results of tools: answers to the agent's questions, and reasons for rejecting a call.
+struct UserReplies {
+    private static let rejections = ["The user doesn't want to", "Permission for this tool use was denied"]
+    private static let reasonLeads = ["he user said:", "following reason for the rejection:"]
+    private static let answerLead = "User has answered your question"
+    /// The beginnings of what Claude Code appends for the model.
+    private static let trailers = ["Note: The user's next message", ". You can now continue with"]
+
+    /// The tool of each call of Claude Code, so that a command's output cannot pass for an answer.
+    private var tools: [String: String] = [:]
+    /// The questions in each call of Codex.
+    private var questions: [String: [JSONValue]] = [:]
+
+    mutating func texts(inClaudeCode record: JSONValue) -> [String] {
+        (record["message"]?.rows("content") ?? []).flatMap { block -> [String] in
+            if block["type"] == "tool_use" { tools[block.string("id")] = block.string("name") }
+            guard block["type"] == "tool_result" else { return [] }
+            let text = ContentBlocks(block["content"]).texts.joinedLines
+            if block["is_error"] == true, Self.rejections.contains(where: text.hasPrefix) {
+                return Self.words(in: text, after: Self.reasonLeads)
+            }
+            let (tool, result) = (tools[block.string("tool_use_id")], record["toolUseResult"])
+            guard tool == nil || tool == "AskUserQuestion" else { return [] }
+            guard let answers = result?["answers"]?.objectValue?.members else {
+                return text.hasPrefix(Self.answerLead) ? Self.words(in: text, after: [":"]) : []
+            }
+            return answers.map { answer in
+                let notes = result?["annotations"]?[answer.key]?.string("notes") ?? ""
+                return Self.line(answer.key, ContentBlocks(answer.value).texts + [notes])
+            }
+        }
+    }
+
+    mutating func texts(inCodex item: JSONValue) -> [String] {
+        let call = item.string("call_id")
+        do {
+            if item["type"] == "function_call", item["name"] == "request_user_input" {
+                questions[call] = try JSONValue.parse(item.string("arguments")).rows("questions")
+            } else if let asked = questions.removeValue(forKey: call) {
+                let answers = try JSONValue.parse(item.string("output"))["answers"]
+                return asked.map { Self.line($0.string("question"), answers?[$0.string("id")]?.texts("answers") ?? []) }
+            }
+        } catch {
+            // A call that failed or was cancelled has a message in place of JSON, and no answer.
+        }
+        return []
+    }
+
+    private static func line(_ question: String, _ answers: [String]) -> String {
+        let answer = answers.filter { !$0.isEmpty }.joined(separator: ", ")
+        return answer.isEmpty ? "" : question + " " + answer
+    }
+
+    private static func words(in text: String, after leads: [String]) -> [String] {
+        guard let start = leads.compactMap({ text.firstRange(of: $0)?.upperBound }).min() else { return [] }
+        let end = trailers.compactMap { text[start...].firstRange(of: $0)?.lowerBound }.min() ?? text.endIndex
+        return [WrittenText.trimmed(String(text[start..<end]))]
+    }
+}
