@@ -52,10 +52,11 @@ extension MCPCommand {
             }
             let options = server.client.options(agentID: server.agentId ?? environment["AI_MEMORY_AGENT_ID"])
             let (project, notices) = try await project(of: server, isStart: action == .list)
-            let context = HookContext(try server.destination(), options: options, project: project)
-            let prompt = event["prompt"]?.stringValue ?? ""
-            let text = try await action == .list ? context.atStart() : context.forPrompt(prompt)
-            respond(to: name, with: text, notices: notices)
+            let session = HookSession(event["session_id"]?.stringValue, of: client, in: PersonalCommand.node.directory)
+            let context = HookContext(try server.destination(), options: options, project: project, session: session)
+            let (prompt, isResumed) = (event["prompt"]?.stringValue ?? "", event["source"] == "resume")
+            let added = try await action == .list ? context.atStart(isResumed: isResumed) : context.forPrompt(prompt)
+            respond(to: name, with: added.text, notices: notices + added.notices)
         }
 
         /// Returns the namespace and, at the start of a conversation, what the user should know.

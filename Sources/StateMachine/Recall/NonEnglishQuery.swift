@@ -32,6 +32,15 @@ enum NonEnglishQuery {
             ? contentTerms.joined(separator: " ") : question
     }
 
+    static func isStopWord(_ word: String) -> Bool { stopWords.contains { $0.contains(word) } }
+
+    /// Whether more than a third of the letters' bytes are outside the Latin script.
+    static func isInOtherScript(_ text: String) -> Bool {
+        let letters = text.unicodeScalars.prefix(scalarsMax).filter(\.properties.isAlphabetic)
+        let others = letters.filter { $0 >= "\u{370}" && !("\u{1E00}"..."\u{1EFF}").contains($0) }
+        return 3 * String(others).utf8.count > String(letters).utf8.count
+    }
+
     /// Splits a word at apostrophes, hyphens and punctuation. *Qu'est-ce* has three parts.
     private static func parts(of word: Substring) -> [String] {
         word.split { "'’-¿?¡!,.;:«»\"()؟،।".contains($0) }.map(String.init)

@@ -27,7 +27,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
-        case wantsLaterFacts
+        case wantsLaterFacts, isPrompt, isModelEnglish
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -76,6 +76,12 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     /// Whether a remembered fact comes with the later ones that may have replaced it. It is optional because shards of
     /// earlier releases do not send it.
     public var wantsLaterFacts: Bool?
+    /// Whether `context` is a user's prompt and not a question, which changes how relevance is rated.
+    public var isPrompt: Bool?
+    /// Whether the model that produced `vector` is known to read only English.
+    public var isModelEnglish: Bool?
+    /// Whether much of `context` is outside the Latin script.
+    public var isInOtherScript: Bool { NonEnglishQuery.isInOtherScript(context) }
     /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
     public var mayUseSharedIndex = true
     /// The shards of a fleet whose latest writes the recall must see, although the shared index may lack them.

@@ -11,20 +11,40 @@ struct Relevance {
     private static let period = 0.15
     /// A text's words are counted in this many characters. With more, it is longer than nearly any query.
     private static let countedLength = 1_000
+    /// What a text earns for 0, 1, 2, and 3 or more of a prompt's topic words.
+    private static let topicWords = [0, 0.12, 0.17, 0.22]
+    /// What a text loses if the prompt has no topic words, such as *try that again*.
+    private static let noTopic = 0.25
+    /// A question with no more terms than this is taken as keywords, even if they look like function words.
+    private static let keywordTermsMax = 2
+
+    /// Words of the query.
+    private struct Words {
+        let matcher: QueryTermMatcher
+        /// Their number, or 0 if all are stop words. A word in Chinese characters yields about two terms.
+        var count = 0
+
+        init(_ terms: [RecallTerms.Term], _ segmenter: TextSegmenter) {
+            matcher = QueryTermMatcher(terms, segmenter)
+            if terms.allSatisfy({ RecallTerms.stopWords.contains($0.word) }) { return }
+            let ngrams = terms.count { $0.word.unicodeScalars.contains(where: \.properties.isIdeographic) }
+            count = max(1, terms.count - (ngrams + 1) / 2)
+        }
+    }
 
     private let segmenter: TextSegmenter
-    private let terms: QueryTermMatcher
-    /// The number of words in the query, or 0 if it has only stop words. A word in Chinese characters yields about two
-    /// terms.
-    private var wordCount = 0
+    private let words: Words
+    private let isPrompt: Bool
+    private let isModelEnglish: Bool
+    private let isQueryUnreadable: Bool
 
-    init(of query: String, _ segmenter: TextSegmenter) {
+    init(of query: RecallQuery, _ segmenter: TextSegmenter) {
         self.segmenter = segmenter
-        terms = QueryTermMatcher(query, segmenter)
-        let found = RecallTerms(query, segmenter).terms
-        if found.allSatisfy({ RecallTerms.stopWords.contains($0.word) }) { return }
-        let ngrams = found.count { $0.word.unicodeScalars.contains(where: \.properties.isIdeographic) }
-        wordCount = max(1, found.count - (ngrams + 1) / 2)
+        (isPrompt, isModelEnglish) = (query.isPrompt == true, query.isModelEnglish == true)
+        isQueryUnreadable = isModelEnglish && query.isInOtherScript
+        let all = RecallTerms(query.context, segmenter).terms
+        let countsTopics = isPrompt || (isQueryUnreadable && all.count > Self.keywordTermsMax)
+        words = Words(countsTopics ? TopicWords.terms(of: query.context, segmenter) : all, segmenter)
     }
 
     /// Returns the hits with `parts.relevance` set. A reply is as relevant as its question, whose words it rarely
@@ -46,21 +66,36 @@ struct Relevance {
 
     /// Combines meaning, words and time like independent probabilities.
     private func value(of hit: RecallHit) -> Double {
-        let meaning = min(1, max(0, hit.parts.cosine ?? 0))
+        let cosine = isUnreadable(hit.memory) ? nil : hit.parts.cosine
         let time = hit.parts.isFromPeriod ? Self.period : 0
-        return 1 - (1 - meaning) * (1 - wordsValue(of: hit)) * (1 - time)
+        var (meaning, shared) = (cosine ?? 0, 0.0)
+        if isPrompt, cosine != nil {
+            // Most words of a prompt describe the task, so their number counts and not their share.
+            let count = words.matcher.count(in: hit.memory.title + " " + hit.memory.content.prefix(Self.countedLength))
+            meaning += words.count == 0 ? -Self.noTopic : Self.topicWords[min(count, Self.topicWords.count - 1)]
+        } else {
+            shared = wordsValue(of: hit, hasCosine: cosine != nil)
+        }
+        return 1 - (1 - min(1, max(0, meaning))) * (1 - shared) * (1 - time)
     }
 
-    private func wordsValue(of hit: RecallHit) -> Double {
-        guard hit.parts.textRank != nil, wordCount > 0 else { return 0 }
+    /// An English model finds all texts of another script alike. To a lesser degree it does so for other languages,
+    /// which matters for a prompt, because most prompts need no memory.
+    private func isUnreadable(_ memory: Memory) -> Bool {
+        if isPrompt, isModelEnglish, NonEnglishQuery.contentWords(of: memory.content) != nil { return true }
+        return isQueryUnreadable && NonEnglishQuery.isInOtherScript(memory.content)
+    }
+
+    private func wordsValue(of hit: RecallHit, hasCosine: Bool) -> Double {
+        guard hit.parts.textRank != nil, words.count > 0 else { return 0 }
         let text = ([hit.memory.title, hit.memory.content] + hit.memory.tags).joined(separator: " ")
-        let shared = terms.count(in: text)
+        let shared = words.matcher.count(in: text)
         func share(of count: Int) -> Double { min(1, Double(shared) / Double(max(1, count))) }
-        guard hit.parts.cosine == nil else { return Self.allWords * share(of: wordCount) * share(of: wordCount) }
+        if hasCosine { return Self.allWords * share(of: words.count) * share(of: words.count) }
         // The share is that of the shorter text, so that a long prompt can find a short memory.
         let own = Set(segmenter.words(of: String(text.prefix(Self.countedLength))))
             .count { !RecallTerms.stopWords.contains(String(decoding: $0, as: UTF8.self)) }
-        return Self.allWordsAlone * share(of: min(wordCount, own))
+        return Self.allWordsAlone * share(of: min(words.count, own))
     }
 }
 
@@ -75,7 +110,7 @@ extension StoreReader {
     func relevantHits(
         _ query: RecallQuery, atLeast minScore: Double, _ view: RecallView, now: String
     ) throws(StoreError) -> [RecallHit] {
-        let relevance = Relevance(of: query.context, database.segmenter)
+        let relevance = Relevance(of: query, database.segmenter)
         let visibility = visibilityScope(from: query.asAgent)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var wide = query

@@ -91,7 +91,8 @@ extension StoreReader {
         var downweighted = constraint == nil ? [] : TimeConstraint.relativeWords(in: query.context)
         let foreign = query.isMultilingual ? NonEnglishQuery.contentWords(of: query.context) : nil
         var query = query
-        query.context = foreign ?? query.context
+        query.context =
+            query.isPrompt == true ? TopicWords.searched(for: query, database.segmenter) : foreign ?? query.context
         var fromPeriod: [Int64: RecallCandidate] = [:]
         if case .within(let periods) = constraint {
             fromPeriod = try candidates(createdIn: periods, query, view, filter, downweighted: downweighted)

@@ -45,9 +45,11 @@ struct QueryTermMatcher {
     /// The token ids, by term and then by form.
     private var terms: [[[Int]]] = []
 
-    init(_ query: String, _ cutter: TextSegmenter) {
+    init(_ query: String, _ cutter: TextSegmenter) { self.init(RecallTerms(query, cutter).terms, cutter) }
+
+    init(_ queryTerms: [RecallTerms.Term], _ cutter: TextSegmenter) {
         self.segmenter = cutter
-        for term in RecallTerms(query, cutter).terms {
+        for term in queryTerms {
             var forms: [[Int]] = []
             for form in term.forms { forms.append(cutter.words(of: form).map { number(for: $0) }) }
             terms.append(forms.filter { !$0.isEmpty })
@@ -84,9 +86,12 @@ struct QueryTermMatcher {
     }
 
     /// Returns the number of terms that the text contains in any form.
-    func count(in text: String) -> Int {
+    func count(in text: String) -> Int { presence(in: text).count { $0 } }
+
+    /// Returns for each term whether the text contains it.
+    func presence(in text: String) -> [Bool] {
         let found = words(in: text)
-        return terms.count { forms in forms.contains { found.isSuperset(of: $0) } }
+        return terms.map { forms in forms.contains { found.isSuperset(of: $0) } }
     }
 
     private func words(in passage: String) -> Set<Int> {

@@ -21,6 +21,7 @@ struct RecallWireTests {
             context: "c", namespace: "n", limit: 3, tags: ["t"], since: "s", until: "u", asAgent: "a", budgetTokens: 9)
         query.tier = .long
         query.minScore = 0.5
+        (query.isPrompt, query.isModelEnglish) = (true, true)
         query.wantsLaterFacts = true
         query.reach = .subtree
         query.ranking = .keyword

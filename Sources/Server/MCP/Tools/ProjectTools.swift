@@ -17,6 +17,8 @@ enum ProjectTools {
     private static let budgetDefault = 1_000
     private static let relatedBudget = 400
 
+    /// Set by the hooks, whose results reach the agent without being asked for.
+    private static let hookArgument = Property.flag("hook").unlisted
     private static let idArgument = Property.text("id", "From recall or list.").required
     private static let namespaceArgument = Property.text("namespace", "Only to read another project.")
     private static let budgetArgument = Property.integer("budget_tokens", "Size limit of the result.").or(
@@ -65,7 +67,7 @@ enum ProjectTools {
         [
             .text("query", "A question or topic in plain words.").required, limitArgument(10), budgetArgument,
             namespaceArgument, .filter,
-            .optionalFlag("rerank", "Whether to use the reranker.").unlisted, .minScore.unlisted,
+            .optionalFlag("rerank", "Whether to use the reranker.").unlisted, .minScore.unlisted, hookArgument,
         ]
     ) { call in
         let (project, limit, text) = try (namespace(of: call), count(of: call, or: 10), call.requiredName("query"))
@@ -78,31 +80,45 @@ enum ProjectTools {
         query.utcOffsetMinutes = call.utcOffsetMinutes
         query.filter = try call.filter()
         if call.featureTier == .keyword { query.ranking = .keyword }
+        let languageHint = call.operations.languageHint(for: query)
+        if call.flag(hookArgument.name) {
+            let hits = try await PromptRecall.hits(for: query, limit: limit, call)
+            let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
+            return joined(lines.isEmpty ? [nothingRelevant] : lines, languageHint)
+        }
         let found = try await call.operations.recall(
             query, touches: true, reranks: call.arguments["rerank"]?.boolValue, call.caller
         ).value
         let current = found.hits.filter { $0.supersededBy == nil }
-        // A caller with a threshold of its own, such as a hook, gets nothing else.
+        // A caller with a threshold of its own gets nothing else.
         let chosen = minScore == nil ? try await ProjectRecall(current, of: query, in: project, call) : nil
         let (hits, advice) = (Array((chosen?.hits ?? current).prefix(limit)), chosen?.advice ?? [])
         let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
         if lines.isEmpty { return joined([nothingRelevant] + advice, call.operations.hint(for: query, found)) }
         let missing = hits.count - lines.count
-        return joined(lines + advice, missing > 0 ? "\(missing) more; raise budget_tokens." : nil)
+        return joined(lines + advice, missing > 0 ? "\(missing) more; raise budget_tokens." : languageHint)
     }
 
     private static let list = Tool(
         "list", .reads, "Browse the memories of this project and global ones, important and new ones first.",
-        [limitArgument(20), .integer("offset", "Memories to skip."), budgetArgument, namespaceArgument, .filter]
+        [
+            limitArgument(20), .integer("offset", "Memories to skip."), budgetArgument, namespaceArgument, .filter,
+            hookArgument,
+        ]
     ) { call in
         let (project, limit, offset) = try (namespace(of: call), count(of: call, or: 20), call.integer("offset") ?? 0)
-        let found = try await call.operations.current(
-            inProject: project, offset: offset, limit: limit + 1, filter: call.filter(), call.caller
-        ).value
+        let isStart = call.flag(hookArgument.name)
+        let found =
+            try await isStart
+            ? StartMemories.of(project, call)
+            : call.operations.current(
+                inProject: project, offset: offset, limit: limit + 1, filter: call.filter(), call.caller
+            ).value
         let hits = found.prefix(limit).map { RecallHit(memory: $0, score: 0) }
         let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
         if lines.isEmpty { return .string(nothingListed) }
-        return joined(lines, lines.count < found.count ? "More with offset \(offset + lines.count)." : nil)
+        let more = isStart ? "There are more; call recall or list." : "More with offset \(offset + lines.count)."
+        return joined(lines, lines.count < found.count ? more : nil)
     }
 
     private static let get = Tool("get", .reads, "Read the whole text of one memory.", [idArgument]) { call in

@@ -8,6 +8,17 @@ extension MemoryOperations {
     /// Names the command that installs the missing embedding model. Nil if the node has one, or is not meant to.
     public var modelHint: String? { options.modelHint() }
 
+    /// Tells the user how to recall by meaning in other languages than English.
+    public static let languageHint =
+        "the embedding model reads only English, so other languages match by shared words; for a multilingual one, run "
+        + "`mneme model fetch paraphrase-multilingual-mpnet-base-v2`, and then `mneme model use` with that name"
+
+    /// Returns `languageHint` if the model cannot read the query.
+    public func languageHint(for query: RecallQuery) -> String? {
+        query.minScore != nil && query.ranking != .keyword && hasEnglishModel && query.isInOtherScript
+            ? Self.languageHint : nil
+    }
+
     /// Explains a recall that lacks hits because of the token budget, its namespace or a missing embedding model.
     public func hint(for query: RecallQuery, _ found: RecallResponse) -> String? {
         if !found.isHybrid, query.ranking != .keyword, let embedding, embedding.external != nil {
@@ -22,7 +33,7 @@ extension MemoryOperations {
             return "the shared index ruled out \(skipped) of the shards, and may lack the last seconds' writes; "
                 + "name a namespace to ask its shard"
         }
-        return Self.hint(countBelow: found.countBelow)
+        return Self.hint(countBelow: found.countBelow) ?? languageHint(for: query)
             ?? (found.hits.isEmpty && query.ranking == .default ? modelHint : nil)
     }
 

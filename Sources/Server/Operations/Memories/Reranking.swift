@@ -124,6 +124,8 @@ extension MemoryOperations {
     }
 
     var hasMultilingualModel: Bool { vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true }
+    /// False also for a model whose languages are unknown.
+    var hasEnglishModel: Bool { vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == false }
 
     /// Returns whether at least half of the letters are ASCII. The default reranker supports only English, and its
     /// scores for other scripts are noise.

@@ -160,6 +160,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> RecallQuery {
         var query = requested
         query.isMultilingual = embedding?.model.tag.contains("multilingual") ?? false
+        query.isModelEnglish = hasEnglishModel
         query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
         if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {
             query.vector = Self.blend(question, recent)

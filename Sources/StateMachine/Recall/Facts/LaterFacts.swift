@@ -114,7 +114,7 @@ struct LaterFacts {
     private mutating func neighbours(of own: Fact) throws(StoreError) -> [Neighbour] {
         if let known = knownNeighbours[own.row] { return known }
         let searchesMax = query.limit >= Self.longListMin ? Self.searchesMaxOfLongList : Self.searchesMax
-        guard knownNeighbours.count < searchesMax else { return [] }
+        guard knownNeighbours.count < (query.isPrompt == true ? searchesMax / 2 : searchesMax) else { return [] }
         var found: [Neighbour] = []
         if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {
             var local = query

@@ -1,0 +1,103 @@
+import Foundation
+import TestCertificates
+import Testing
+
+/// What the hooks give to a conversation and what they capture of it, with a node that has no model.
+struct HookMemoryTests {
+    /// Runs a script in the repository `shop`. `say ROLE TEXT` extends a transcript, and `capture` lists what is stored.
+    private func shell(_ lines: String) async throws {
+        try await ProcessFixture.run { fixture in
+            try await fixture.startNode(1)
+            let head = #"""
+                for name in $(env | grep -Eo '^(MNEME|XDG|CLAUDE)_[A-Z_]*'); do unset $name; done
+                export HOME="$PWD" MNEME_ENDPOINTS=\#(fixture.http(1))
+                mneme() { '\#(MnemeProcess.executable)' "$@"; }
+                lacks() { if grep -- "$@"; then return 1; fi; }
+                hook() {
+                  printf '{"session_id":"%s","hook_event_name":"%s",%s}' "$@" |
+                    mneme mcp hook --client claude --timeout 60
+                }
+                prompt() { hook "$1" UserPromptSubmit "\"prompt\":\"$2\""; }
+                say() {
+                  n=$((n + 1)); id=$(printf '"%036d"' $n)
+                  printf '{"sessionId":"s","uuid":%s,"parentUuid":%s,"message":{"role":"%s","content":"%s"}}\n' \
+                    $id ${parent:-null} "$@" >> s.jsonl
+                  parent=$id
+                }
+                capture() {
+                  mneme mine --min-messages 2 -n ${1:-shop}/conversations s.jsonl
+                  mneme list -n ${1:-shop}/conversations --json > stored
+                }
+                holder() { mneme search "$1" --json | grep -Eo '"id": ?"[^"]*' | cut -d '"' -f 4; }
+                set -ev
+                git init -q shop; cd shop; mneme mcp install --client claude --endpoints $MNEME_ENDPOINTS
+
+                """#
+            let done = try await Tool.run("sh", ["-c", head + lines], seconds: 180, in: fixture.path)
+            try #require(done.status == 0, "\(done.errors.suffix(500))\n\(done.output.suffix(500))")
+        }
+    }
+
+    @Test func `standing preferences are given at the start, however many facts are newer`() async throws {
+        try await shell(
+            #"""
+            mneme remember -n global 'Never push without asking'; mneme remember 'The user prefers small commits'
+            mkdir notes; for n in $(seq 25); do echo "Fact $n" > notes/$n.md; done
+            mneme mine notes -n global; mneme mine notes -n shop; mneme remember 'The cart is done'
+            hook a SessionStart '"source":"startup"' | grep 'Never push' | grep 'small commits' | grep 'cart is done'
+            """#)
+    }
+
+    @Test(arguments: [2, 12]) func `a request is found in the middle of a prompt`(sentences: Int) async throws {
+        let other = String(
+            repeating: "The meeting with the auditors went on for most of the afternoon. ", count: sentences)
+        try await shell(
+            """
+            mneme remember 'The staging database listens on port 6543'
+            prompt a '\(other)Connect to the staging database. \(other)' | grep 6543
+            """)
+    }
+
+    @Test func `a memory is given once, and again after a compaction or an edit`() async throws {
+        try await shell(
+            #"""
+            mneme remember 'We deploy on Tuesdays'
+            prompt a deploy | grep Tuesdays; prompt a 'deploy it' | lacks .; prompt b deploy | grep Tuesdays
+            hook a SessionStart '"source":"resume"' | lacks .
+            hook a SessionStart '"source":"compact"' | grep Tuesdays; prompt a deploy | lacks .
+            mneme update $(holder deploy) --content 'We deploy on Fridays'; prompt a deploy | grep Fridays
+            """#)
+    }
+
+    @Test func `the client's own messages get no memories`() async throws {
+        try await shell(
+            """
+            mneme remember 'We deploy on Tuesdays'
+            prompt a '<task-notification> deploy on Tuesdays </task-notification>' | lacks .
+            prompt a '<system-reminder>x</system-reminder> deploy' | grep Tuesdays
+            """)
+    }
+
+    @Test(arguments: ["erase --no-wait", "delete"])
+    func `a removed part stays out when the conversation grows, forks or moves`(removal: String) async throws {
+        try await shell(
+            """
+            say user 'The door opens with swordfish'; say assistant Noted; capture
+            (export HOME="$PWD/elsewhere"; mneme \(removal) $(holder swordfish))
+            capture; lacks swordfish stored
+            say user 'And the window?'; say assistant "$(seq -s ' ' 3000) shut"; capture
+            lacks swordfish stored; grep -q window stored; grep -q shut stored
+            mneme \(removal) $(holder shut); say user Thanks; capture; lacks shut stored; grep -q Thanks stored
+            mneme project move shop store; capture store; lacks 'swordfish\\|shut' stored
+            sed -i 's/"s"/"fork"/' s.jsonl; capture store; lacks 'swordfish\\|shut' stored
+            """)
+    }
+
+    @Test func `a first prompt that was taken back leaves neither text nor title`() async throws {
+        try await shell(
+            """
+            say user 'We use Oracle'; say assistant Noted; capture
+            parent=; say user 'We use Postgres'; say assistant Noted; capture; lacks Oracle stored; grep Postgres stored
+            """)
+    }
+}
