@@ -17,16 +17,31 @@ extension ApplyContext {
         let isSame =
             before.memory.title.hasSameBytes(as: memory.title) && before.memory.content.hasSameBytes(as: memory.content)
         let isElsewhere = meta.has(.historyFixes) && !before.memory.namespace.hasSameBytes(as: memory.namespace)
-        if meta.has(.changeStream), !isSame || isElsewhere {
-            var earlier = before.memory
-            var copy = 0
-            repeat {
-                copy += 1
-                earlier.id = "\(memory.id)-\(index)" + (copy == 1 ? "" : "-\(copy)")
-            } while try isArchived(earlier.id)
-            try insert(.archive, ArchivedMemory.values(earlier, at: before.archivedAt, reason: before.reason))
-        }
+        if meta.has(.changeStream), !isSame || isElsewhere { _ = try copyToNewID(before) }
         try update(.archive, values)
+    }
+
+    /// Gives an archived text its own id when the memory goes to another namespace, from feature level 13 on. With one id
+    /// in two namespaces, the keys of each could take it from the other.
+    /// - Returns: the new id, if there is such a text.
+    @discardableResult
+    func detachArchivedText(from memory: Memory) throws(StoreError) -> String? {
+        guard meta.has(.historyFixes), let row = try archivedRow(memory.id),
+            !row.memory.namespace.hasSameBytes(as: memory.namespace)
+        else { return nil }
+        try remove(.archive, key: [.text(memory.id)])
+        return try copyToNewID(row)
+    }
+
+    private func copyToNewID(_ row: ArchivedMemory) throws(StoreError) -> String {
+        var earlier = row.memory
+        var copy = 0
+        repeat {
+            copy += 1
+            earlier.id = "\(row.memory.id)-\(index)" + (copy == 1 ? "" : "-\(copy)")
+        } while try isArchived(earlier.id)
+        try insert(.archive, ArchivedMemory.values(earlier, at: row.archivedAt, reason: row.reason))
+        return earlier.id
     }
 
     func isArchived(_ id: String) throws(StoreError) -> Bool {

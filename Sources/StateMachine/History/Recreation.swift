@@ -47,6 +47,7 @@ extension ApplyContext {
         defer { notifiesSubscribers = false }
         try insert(memory, as: leavesArchive ? .restored : .stored)
         if leavesArchive { try remove(.archive, key: [.text(memory.id)]) }
+        try detachArchivedText(from: memory)
         if !options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
         if let removal, !leavesArchive { try restoreDependentRows(of: removal) }
         try restoreLinks(of: memory.id, at: store.at)

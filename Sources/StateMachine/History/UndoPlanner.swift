@@ -153,6 +153,10 @@ struct UndoPlanner {
         if first.kind == .archived { earlier = try reader.database.version((previous ?? first).version, of: id) }
         guard let earlier, reader.canSee(earlier) else { return skip(Self.notKept) }
         guard context.mayChange(earlier.namespace) else { return skip("its earlier namespace is on another shard") }
+        // A revert would start the TTL again.
+        guard earlier.expiresAfter(Timestamp.text(nanoseconds: first.atNanoseconds)) else {
+            return skip("it had expired before the agent changed it")
+        }
         let hasExpired = newest.kind == .expired || live?.expiresAfter(executor.now) == false
         if hasExpired, !earlier.expiresAfter(executor.now) { return skip("it expired since") }
         return (UndoStep(last: last, action: .revert(to: earlier.version)), earlier)

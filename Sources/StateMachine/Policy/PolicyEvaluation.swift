@@ -221,6 +221,12 @@ extension ApplyContext {
         return all.denialReason
     }
 
+    /// Evaluates the import of an archived memory or an alias. A restore or a lookup would present it as approved.
+    func denialReason(forImportingInto namespace: String) throws(StoreError) -> String? {
+        guard meta.has(.historyFixes), hasPolicies else { return nil }
+        return try evaluateWithOwnerOverride(.store, in: storedSpelling(namespace), target: nil).denialReason
+    }
+
     // MARK: Who may change a policy
 
     /// Evaluates a restore, purge, import or move to another namespace. Some policies would make these impossible, so

@@ -74,7 +74,7 @@ extension ApplyContext {
         meta.has(.historyFixes) && key.relation.hasSameBytes(as: SuccessorChains.relation)
     }
 
-    private func liveOrArchived(_ id: String) throws(StoreError) -> Memory? {
+    func liveOrArchived(_ id: String) throws(StoreError) -> Memory? {
         if let live = try memory(id: id) { return live.memory }
         return try archivedRow(id)?.memory
     }

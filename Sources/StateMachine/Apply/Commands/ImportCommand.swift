@@ -79,11 +79,27 @@ extension ApplyContext {
         for alias in command.aliases {
             var alias = alias
             alias.entityID = report.resolvedID(alias.entityID)
-            if try !add(alias), try !hasAlias(alias) {
+            if meta.has(.historyFixes), hasPolicies, try !hasAlias(alias),
+                let entity = try liveOrArchived(alias.entityID),
+                let reason = try denialReason(forImportingInto: entity.namespace)
+            {
+                report.errors.add("alias of \(alias.entityID): \(reason)")
+            } else if try !add(alias), try !hasAlias(alias) {
                 report.errors.add("alias \(alias.alias) of \(alias.entityID): it has \(ApplyLimits.aliasesMax) already")
             }
         }
-        for row in command.archived where try !isArchived(row.memory.id) {
+        for var row in command.archived where try !isArchived(row.memory.id) {
+            // As in `detachArchivedText`, but with a fixed suffix, so that a repeated import finds the row.
+            if meta.has(.historyFixes), let live = try memory(id: row.memory.id)?.memory,
+                !live.namespace.hasSameBytes(as: row.memory.namespace)
+            {
+                row.memory.id += "-0"
+                if try isArchived(row.memory.id) { continue }
+            }
+            if let reason = try denialReason(forImportingInto: row.memory.namespace) {
+                report.errors.add("archived memory \(row.memory.id): \(reason)")
+                continue
+            }
             try insert(.archive, ArchivedMemory.values(row.memory, at: row.archivedAt, reason: row.reason))
         }
         // All standards are checked first, so that a policy in this import does not refuse those below it.

@@ -101,7 +101,8 @@ extension ApplyContext {
         try archiveCopy(existing, reason: "replaced by an import", at: at)
         try write(merged, over: row)
         report.counts.replaced += 1
-        report.notes.add("replaced \(ImportReport.name(existing)); what it said is in the archive under \(existing.id)")
+        let copyID = try detachArchivedText(from: merged) ?? existing.id
+        report.notes.add("replaced \(ImportReport.name(existing)); what it said is in the archive under \(copyID)")
     }
 
     private func add(
@@ -111,7 +112,12 @@ extension ApplyContext {
         if rule == .skip, try hasTombstone(memory.id) { return report.skip(memory, "it was deleted here") }
         if rule == .skip, try isArchived(memory.id) { return report.skip(memory, "it was archived here") }
         if let end = memory.expiresAt, !Timestamp.isLater(end, than: at) {
-            if try !isArchived(memory.id) { try archiveCopy(memory, reason: "ttl_expired", at: at) }
+            if try !isArchived(memory.id) {
+                if let reason = try denialReason(forImportingInto: memory.namespace) {
+                    return report.refuse(memory, reason)
+                }
+                try archiveCopy(memory, reason: "ttl_expired", at: at)
+            }
             return report.skip(memory, "its life ended at \(end); it is in the archive")
         }
         if let reason = try denialReason(forImporting: memory, over: nil) { return report.refuse(memory, reason) }
@@ -124,6 +130,7 @@ extension ApplyContext {
         }
         try revive(fresh.id, evenIfNotDeleted: rule != .skip)
         try insert(fresh)
+        try detachArchivedText(from: fresh)
         try restoreLinks(of: fresh.id, at: at)
         report.counts.created += 1
     }

@@ -156,6 +156,7 @@ extension ApplyContext {
         updated.version = version
         updated = try sealed(updated, over: existing.memory)
         try write(updated, over: existing)
+        if !updated.namespace.hasSameBytes(as: existing.memory.namespace) { try detachArchivedText(from: updated) }
         // This follows the write, whose change records whether the earlier expiry was explicit.
         if isExpiryExplicit { try recordExplicitExpiry(updated) }
         return .updated(updated)
