@@ -196,6 +196,10 @@ fuzz: fetch ## send a million generated inputs to the decoders, full-text querie
 	$(BUILD) mneme-sim
 	@$(SIMULATOR) fuzz $(ARGUMENTS)
 
+combinations: fetch ## mix keys, policies, undo, import and erasure in 2,000 seeded sequences
+	$(BUILD) mneme-sim
+	@$(SIMULATOR) combinations $(ARGUMENTS)
+
 ##@ Simulation
 
 sim: fetch ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile member' selects runs

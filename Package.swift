@@ -241,6 +241,11 @@ let faultInjection: [Target] = [
             "API", "HTTPServer", "JSON", "LocalStore", "Operations", "Raft", "Randomness", "Service", "StateMachine",
             "StoreSimulation",
         ], path: "jepsen-like/Fuzzers"),
+    .target(
+        name: "Combinations",
+        dependencies: [
+            "API", "HTTPServer", "JSON", "LocalStore", "MnemeCrypto", "Operations", "Randomness", "TextFormats",
+        ], path: "jepsen-like/Combinations"),
     .target(name: "LegacyPeer", dependencies: ["JSON", nioCore, nioHTTP, nioPosix], path: "jepsen-like/LegacyPeer"),
     .target(name: "Report", dependencies: ["HistoryCheckers", "JSON"], path: "jepsen-like/Report"),
     .target(
@@ -259,8 +264,8 @@ let faultInjection: [Target] = [
     .executableTarget(
         name: "mneme-sim",
         dependencies: [
-            "FleetSimulator", "Fuzzers", "GossipSimulation", "MeshSimulator", "ModelChecker", "Raft", "RaftCore",
-            "Simulator", "StateMachine", "StoreSimulation", argumentParser,
+            "Combinations", "FleetSimulator", "Fuzzers", "GossipSimulation", "MeshSimulator", "ModelChecker", "Raft",
+            "RaftCore", "Simulator", "StateMachine", "StoreSimulation", argumentParser,
         ], path: "jepsen-like/Tools/mneme-sim", swiftSettings: mutants),
     .executableTarget(
         name: "mneme-former-peer", dependencies: ["LegacyPeer", argumentParser],
@@ -297,6 +302,7 @@ let tests: [Target] = [
     .testTarget(name: "ClientTests", dependencies: ["Client", "JSON", "TestSupport"]),
     .testTarget(
         name: "ClusterToolsTests", dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "TestSupport"]),
+    .testTarget(name: "CombinationsTests", dependencies: ["Combinations", "HTTPServer", "Operations"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON"]),
     .testTarget(
         name: "DrillsTests",

@@ -116,6 +116,7 @@ STEPS = [
     campaign("fleet-sim", "--count 5", Load.BACKGROUND),
     campaign("mesh-sim", "--count 50", Load.BACKGROUND),
     campaign("fuzz", "--count 50000", Load.BACKGROUND),
+    campaign("combinations", load=Load.BACKGROUND),
     campaign("explore", load=Load.BACKGROUND),
     Step("mutants", make("mutants MUTANT_ARGUMENTS='--trials 1'"), Load.BACKGROUND, MUTANTS),
     campaign("mutants-fleet", load=Load.BACKGROUND, builds=MUTANTS),

@@ -9,12 +9,22 @@ import Synchronization
 /// Every response comes from that store.
 public final class LocalStore: MemoryService {
     public let store: MemoryStore
-    private let directory: String
+    public let directory: String
+    private let identity: UInt64
+    private let touchClock: (@Sendable () -> Int64)?
     private let index = Mutex<UInt64>(0)
     /// The error from a command that the API accepted but the store failed on. Any such error is a bug.
     private let failure = Mutex<String?>(nil)
 
-    public init(featureLevel: UInt16 = FeatureLevel.max, options: StoreOptions = StoreOptions()) throws {
+    /// - Parameters:
+    ///   - identity: The cluster's identity. Watches need one other than zero.
+    ///   - touchClock: The time at which recalls count their accesses. Without it, they count none.
+    public init(
+        featureLevel: UInt16 = FeatureLevel.max, options: StoreOptions = StoreOptions(), identity: UInt64 = 0,
+        touchClock: (@Sendable () -> Int64)? = nil
+    ) throws {
+        self.identity = identity
+        self.touchClock = touchClock
         directory =
             FileManager.default.temporaryDirectory.appendingPathComponent("mneme-store-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
@@ -76,7 +86,13 @@ public final class LocalStore: MemoryService {
     public func featureLevel() -> UInt16 { store.featureLevel() }
     public func keyRing() -> KeyRing { store.keyRing() }
     public func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
-    public func enqueueTouch(ids: [String], by recaller: RecallCaller) {}
+    public func clusterIdentity() -> UInt64 { identity }
+
+    public func enqueueTouch(ids: [String], by recaller: RecallCaller) {
+        guard let touchClock, !ids.isEmpty else { return }
+        // `takeFailure` reports the error.
+        do { _ = try commit(recaller.touch(ids, atNanoseconds: touchClock())) } catch { return }
+    }
 
     public func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int

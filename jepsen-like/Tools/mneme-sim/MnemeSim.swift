@@ -20,7 +20,7 @@ struct MnemeSim: AsyncParsableCommand {
             ReplayCommand.self, RunCommand.self, WorkCommand.self, ShrinkCommand.self, DeterminismCommand.self,
             BenchCommand.self, LedgerCommand.self, StoreCommand.self, PromisesCommand.self, ExploreCommand.self,
             ScenarioCommand.self, GossipCommand.self, MeshCommand.self, FleetSimCommand.self, FuzzCommand.self,
-            MutantsCommand.self,
+            CombinationsCommand.self, MutantsCommand.self,
         ] + MutantsCommand.workers,
         defaultSubcommand: ReplayCommand.self)
 }

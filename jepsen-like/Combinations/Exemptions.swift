@@ -1,0 +1,65 @@
+import JSON
+
+/// Every exception to the five properties. Each is intended, and names the page of the manual that says so.
+enum Exemptions {
+    // MARK: Keys
+
+    /// A key sees the standards that its namespaces inherit, wherever they are stored (permissions.md).
+    static func inherits(_ agent: Agent, standardOf name: String) -> Bool {
+        Agent.namespaces.contains { agent.may("read", in: $0) && (name.covers($0) || $0.hasPrefix(name + "/")) }
+    }
+
+    /// A recall may extend a default expiry, even with a key that only reads (policies.md).
+    static func onlyExtends(_ id: String, _ change: Transition) -> Bool {
+        guard change.isRecall, let old = change.before.live[id], let new = change.after.live[id] else { return false }
+        return new.expiry != nil && old.fields["explicit_expiry"] == nil
+            && old.fields.adding("expires_at", new.fields["expires_at"]) == new.fields
+    }
+
+    // MARK: Erasure
+
+    /// An erasure does not reach a text that a client has also sent in another write (deleting.md). Only titles are.
+    static func isAlsoAnotherText(timesSent: Int) -> Bool { timesSent > 1 }
+
+    // MARK: Undo
+
+    /// An expiry that has passed starts again, and the effects of recalls stay (history.md).
+    static func fieldsNotUndone(of earlier: Row, after changes: [Transition], now: String) -> [String] {
+        if changes.contains(where: \.isRecall) { return ["expires_at", "tier", "priority"] }
+        return earlier.expiry.map { $0 <= now } == true ? ["expires_at"] : []
+    }
+
+    /// The removal of a link by itself is counted, but not undone (history.md).
+    static func isNotUndone(_ link: Link, after changes: [Transition]) -> Bool {
+        changes.contains { $0.editedLinks.contains(link) }
+    }
+
+    // MARK: Policies
+
+    /// An approval is what a policy asks for (policies.md), and an erasure overrides policies (deleting.md).
+    static func overridesPolicies(_ change: Transition) -> Bool { ["approve", "erase"].contains(change.name) }
+
+    /// The owners of a policy could lift it anyway (policies.md).
+    static func owns(_ agent: Agent, _ policy: Policy) -> Bool {
+        policy.owners.contains(agent.rawValue) || policy.levels["approver"]?.string("agent") == agent.rawValue
+    }
+
+    /// Setting only a policy needs no level of the subtrees around it, although it stores a placeholder (policies.md).
+    static func isPlaceholder(_ row: Row, _ change: Transition) -> Bool {
+        change.name == "policy" && row.markers.isEmpty
+    }
+
+    /// A new memory may be permanent without `promote`, also if it takes the id of one that has ended (policies.md).
+    static func isNewMemory(_ id: String, _ change: Transition) -> Bool {
+        change.before.live[id] == nil && ["store", "import"].contains(change.name)
+    }
+
+    /// Policies apply only to `supersedes` links within one namespace (policies.md).
+    static func isUngoverned(_ link: Link, in contents: Contents) -> Bool {
+        link.relation != "supersedes" || contents.live[link.source]?.namespace != contents.live[link.target]?.namespace
+    }
+
+    /// Only a change of another author's memory needs `delete`, and some memories have no author (policies.md).
+    static func needsOnlyWrite(_ agent: Agent, toChange row: Row) -> Bool { ["", agent.rawValue].contains(row.author) }
+
+}
