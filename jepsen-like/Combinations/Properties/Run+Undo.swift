@@ -38,9 +38,10 @@ extension Run {
         var skipped = Set(plan.filter { $0["action"] == "skip" }.map { $0.string("id") })
         for step in plan.filter({ $0["action"] == "delete" }) + plan.filter({ $0["action"] == "revert" }) {
             let id = step.string("id")
+            let query = step["as_owner"] == true ? "?as_owner=true" : ""
             var request =
                 step["version"].map { Request("undo", "POST", "/api/v2/memories/\(id)/revert", ["version": $0]) }
-                ?? Request("undo", "DELETE", "/api/v1/memories/\(id)")
+                ?? Request("undo", "DELETE", "/api/v1/memories/\(id)\(query)")
             request.headers = [("if-match", "\"\(step["current_version"]?.text ?? "")\"")]
             let reply = try await write(request, by: caller)
             guard reply.status == (step["needs_approval"] == true ? 202 : 200) else {
