@@ -59,6 +59,8 @@ import Testing
         await expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
         try await recordRejection(of: id)
         expectSame(try rows(of: .deadLetters, in: node.service).count, 1)
+        // The second erasure scrubs the rejection's log entry.
+        expectSame(try rows(of: .erasures, in: node.service).count, 2)
         expectSame(try markedTables(), [])
     }
 

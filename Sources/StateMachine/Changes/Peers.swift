@@ -15,7 +15,7 @@ extension ApplyContext {
     func addDeadLetter(
         _ item: DeadLetter, of address: String, at: String, countMax: Int64
     ) throws(StoreError) -> Bool {
-        let item = meta.has(.historyFixes) ? try database.withoutErasedText(item) : item
+        let item = try erasingLateText(of: item)
         let values: [Value] = [
             .text(address), .integer(item.change), .text(item.kind), .text(item.id), .text(item.reason), .text(at),
             .integer(0),
@@ -127,6 +127,19 @@ extension Database {
         var found: Set<Int64> = []
         while try query.step() { found.insert(query.int64(0)) }
         return found
+    }
+}
+
+extension ApplyContext {
+    /// Removes text that was erased after the rejection was proposed. This log entry holds that text, so the erasure is
+    /// recorded again, and the nodes scrub their files once more.
+    fileprivate func erasingLateText(of item: DeadLetter) throws(StoreError) -> DeadLetter {
+        guard meta.has(.historyFixes) else { return item }
+        let cleaned = try database.withoutErasedText(item)
+        if cleaned.reason != item.reason, try database.integer("SELECT max(entry_index) FROM erasures") < index {
+            _ = try addErasure(of: item.id)
+        }
+        return cleaned
     }
 }
 
