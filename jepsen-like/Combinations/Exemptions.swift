@@ -23,9 +23,13 @@ enum Exemptions {
 
     // MARK: Undo
 
-    /// An expiry that has passed starts again, and the effects of recalls stay (history.md).
+    /// An expiry that has passed starts again, and a recalled memory keeps its later default expiry and its rank (history.md).
     static func fieldsNotUndone(of earlier: Row, after changes: [Transition], now: String) -> [String] {
-        if changes.contains(where: \.isRecall) { return ["expires_at", "tier", "priority"] }
+        let recalls = changes.filter(\.isRecall)
+        if recalls.contains(where: { $0.changedIDs.contains(earlier.id) }) {
+            return ["expires_at", "tier", "priority"]
+        }
+        if !recalls.isEmpty, earlier.expiry != nil, earlier.fields["explicit_expiry"] == nil { return ["expires_at"] }
         return earlier.expiry.map { $0 <= now } == true ? ["expires_at"] : []
     }
 

@@ -69,6 +69,15 @@ extension ApplyContext {
         try removeAliases(of: id)
         guard try row("SELECT 1 FROM pending LIMIT 1", [], { _ in true }) != nil else { return }
         var numbers = try rows("SELECT number FROM pending WHERE memory_id = ?1", [.text(id)]) { $0.int64(0) }
+        if isErasing, meta.has(.historyFixes) {
+            // The request for a revert can outlive the titles in the history.
+            numbers += try rows(
+                """
+                SELECT number FROM pending WHERE memory_id IS NULL AND instr(command, CAST(?1 AS BLOB))
+                AND json_valid(payload) AND json_extract(payload, '$.id') = ?1
+                """, [.text(id)]
+            ) { $0.int64(0) }
+        }
         // A request to store names no id, so it is found by the titles that the memory has had.
         for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
             var isShared = false

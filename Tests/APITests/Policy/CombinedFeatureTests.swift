@@ -54,6 +54,19 @@ struct CombinedFeatureTests {
         expectSame(plan.column("action", of: "steps"), ["skip"])
     }
 
+    @Test func `an erasure reaches a waiting revert after the history has ended`() async {
+        let id = await node.store(201, "lantern", in: "red", by: "red")
+        let history = await node.expect(200, "GET /api/v2/memories/\(id)/history", by: "red")
+        let version = history["versions"]?.arrayValue?.first?["version"]?.text ?? ""
+        await node.expect(200, "DELETE memories/\(id)", by: "red")
+        await requireApproval(in: "red")
+        await node.expect(202, "POST /api/v2/memories/\(id)/revert", "{'version':\(version)}", by: "red")
+        node.clock.advance(seconds: 1)
+        await node.expect(200, "PUT /api/v2/retention", "{'history_secs':0}", by: "root")
+        await node.expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}", by: "root")
+        expectSame(await node.expect(200, "GET export", by: "root").text.contains("lantern"), false)
+    }
+
     @Test func `the approval of a copy is a conflict once its memory has left the subtree`() async {
         let id = await node.store(in: "red/x", by: "red")
         await node.grant("both", "write:red/** write:blue")

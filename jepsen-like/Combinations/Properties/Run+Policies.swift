@@ -34,7 +34,10 @@ extension Run {
                     try require("write", for: "adds a memory", new, isNew: !before.hasExpired(id))
                 }
             }
-            if let last = lastLive[id], let new, last.expiry != nil, new.expiry == nil,
+            // An import can archive another memory under the id of a deleted one.
+            let archived = before.archived.last { old == nil && $0.id == id && $0.markers == new?.markers }
+            if let last = (change.name == "restore" ? archived : nil) ?? lastLive[id], let new, last.expiry != nil,
+                new.expiry == nil,
                 !Exemptions.isNewMemory(id, change)
             {
                 try require("promote", for: "makes a memory permanent", last)

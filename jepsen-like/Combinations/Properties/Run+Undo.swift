@@ -27,8 +27,9 @@ extension Run {
                 if contents.live[id]?.markers == start.live[id]?.markers { continue }
                 throw Violation("3: undo changes a memory that it should leave", id)
             }
-            try compare(id, with: earliest.before.live[id], after: Array(changes))
-            try checkLinks(of: id, in: earliest.before, since: period.filter { $0.step >= earliest.step }, agent)
+            let later = period.filter { $0.step >= earliest.step }
+            try compare(id, with: earliest.before.live[id], after: later)
+            try checkLinks(of: id, in: earliest.before, since: later, agent)
         }
     }
 
