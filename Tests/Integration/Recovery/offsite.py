@@ -2,6 +2,7 @@
 
     offsite.py MNEME
 """
+import atexit
 import json
 import os
 import re
@@ -40,13 +41,16 @@ def start_storage(sandbox: Sandbox) -> Process:
     data.mkdir()
     users.write_text(json.dumps({"identities": [
         {"name": "test", "credentials": [{"accessKey": "id", "secretKey": "secret"}], "actions": ["Admin"]}]}))
-    ports = {
-        f"{part}.port{kind}": free_port() for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")}
+    parts = ("master", "volume", "filer", "s3")
+    ports = {f"{part}.port{kind}": free_port() for part in parts for kind in ("", ".grpc")}
     server = Process(
         sandbox, str(TOOLS / "bin/weed"), "server", f"-dir={data}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
         "-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=32", "-s3", f"-s3.config={users}",
         "-s3.port.iceberg=0", f"-s3.localSocket={data}/s3.sock", f"-filer.localSocket={data}/filer.sock",
         *(f"-{name}={port}" for name, port in ports.items()))
+    # The server also listens on these sockets, and leaves them behind when it is killed.
+    for part in parts:
+        atexit.register(Path(f"/tmp/seaweedfs-{part}-grpc-{ports[part + '.port.grpc']}.sock").unlink, missing_ok=True)
     until("the S3 server responds", lambda: request(ports["s3.port"], "GET", "/"), 120)
     sandbox.environment |= {
         "S3_URL": f"http://127.0.0.1:{ports['s3.port']}", "S3_KEY_ID": "id", "S3_SECRET": "secret",
