@@ -108,7 +108,7 @@ struct LanguageModelTests {
     @Test func `an answer to a prompt that the server cut is an error`() async throws {
         let cases = [
             ("boiler ", 2_050, true), ("boiler ", 4_096, true), ("锅炉坏了", 3_000, true), ("boiler ", 4_020, false),
-            ("boiler ", 0, false), ("--------", 500, false),
+            ("boiler ", 0, false), ("--------", 500, false), ("9f3a", 2_050, true),
         ]
         for (word, tokens, isCut) in cases {
             let body = "{'usage':{'prompt_tokens':\(tokens)},'choices':[{'message':{'content':'One.'}}]}"

@@ -117,7 +117,8 @@ public final class LanguageModel: Sendable {
             .reduce(0) { sum, word in sum + max(1, word.reduce(0) { $0 + ($1.value < 0x2e80 ? 1 : 3) } / 8) }
         // No window is too small for a short prompt.
         guard readTokens > 0, tokensMin > 256 else { return }
-        let fillsWindow = (11...20).contains { (0...1).contains((1 << $0) - readTokens) }
+        // Ollama keeps half of its window and two more tokens.
+        let fillsWindow = (11...20).contains { (-2...1).contains((1 << $0) - readTokens) }
         guard fillsWindow || readTokens < tokensMin * 9 / 10 else { return }
         throw CallFailure(
             """
