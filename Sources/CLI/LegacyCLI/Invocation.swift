@@ -99,6 +99,16 @@ struct Invocation: Sendable {
         return store
     }
 
+    /// Returns the namespace that the command writes to. `ai-memory` knows no projects.
+    func ownNamespace(in store: StoreClient) async throws -> String {
+        if let given = arguments["namespace"] { return given }
+        guard !host.isCalledAsAIMemory, case let checkout = Checkout(), checkout.replacesDefaultNamespace else {
+            return CallerIdentity.defaultNamespace()
+        }
+        return try await ProjectResolver(.cluster(store.endpoints), options: store.options)
+            .project(of: checkout, to: .write).namespace
+    }
+
     // MARK: Short ids
 
     /// Expands an abbreviated memory id. `ai-memory` requires full ids where v0.6.3 does, so there it expands nothing.

@@ -162,7 +162,8 @@ public actor Relay {
         _ = await importing?.value
         let resolver = ProjectResolver(link)
         let project = try await resolver.project(of: checkout, to: ServerCapabilities.writes(request) ? .write : .read)
-        let notice = last?.namespace == project.namespace ? nil : try await resolver.notice(for: checkout, project)
+        let isSame = last?.namespace == project.namespace && last?.checkout.identity == checkout.identity
+        let notice = isSame ? nil : try await resolver.notice(for: checkout, project)
         last = (directory, checkout, project.namespace)
         await link.use(project: checkout.identity == nil ? nil : project.namespace)
         return try await adding(notice, to: call(request, bytes), of: request)

@@ -46,6 +46,11 @@ extension MCPCommand {
             }
             if action == .capture {
                 guard let transcript = event["transcript_path"]?.stringValue else { return }
+                // The settings of a removed project may have named another store.
+                guard access(candidates[0], F_OK) == 0 || access(directory, F_OK) == 0 || Checkout().gitDirectory != nil
+                else {
+                    throw ToolError("\(directory) is gone, so its project and its store are unknown")
+                }
                 // With capture alone, no hook runs at the start. Nobody sees a message at the end of a session.
                 if name == "Stop", let failure = captureFailure() { respond(to: name, with: nil, notices: [failure]) }
                 return try startCapture(of: Checkout.resolved(transcript, in: directory), server)

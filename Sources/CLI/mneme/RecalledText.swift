@@ -9,7 +9,7 @@ enum RecalledText {
 
     static func line(_ memory: MemoryRecord) -> String {
         let metadata = memory.fields["metadata"]?.objectValue ?? JSONObject()
-        let date = metadata["mined_from"] == nil ? memory.updatedAt : memory.createdAt
+        let date = Memory.statedAt(created: memory.createdAt, updated: memory.updatedAt, metadata: metadata)
         var heading = "\(MemoryText.shortID(memory.id))  \(date.prefix(10))  (\(memory.namespace))"
         if let current = memory.supersededBy {
             heading += "  outdated: corrected by \(MemoryText.shortID(current))"

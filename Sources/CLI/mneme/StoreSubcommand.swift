@@ -89,11 +89,10 @@ struct StoreSubcommand: AsyncParsableCommand {
         }
     }
 
-    /// In a repository that agents use, the bare name could be the namespace of another project.
     private func chosenNamespace() async throws -> String {
         if let namespace { return namespace }
-        let (name, checkout) = (CallerIdentity.defaultNamespace(), Checkout())
-        guard checkout.isKnownProject, checkout.legacyName == name else { return name }
+        let checkout = Checkout()
+        guard checkout.replacesDefaultNamespace else { return CallerIdentity.defaultNamespace() }
         return try await client.namespace(nil, orProjectOf: checkout)
     }
 

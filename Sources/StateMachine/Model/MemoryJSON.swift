@@ -27,7 +27,26 @@ extension Memory {
     public var isMined: Bool { metadataObject["mined_from"] != nil }
 
     /// When the text was last stated. For a mined text, that is its own date and not that of the import.
-    public var statedAt: String { isMined ? createdAt : updatedAt }
+    public var statedAt: String { Self.statedAt(created: createdAt, updated: updatedAt, metadata: metadataObject) }
+
+    /// Like `statedAt`, for the fields of a response.
+    public static func statedAt(created: String, updated: String, metadata: JSONObject) -> String {
+        guard metadata["mined_from"] == nil else { return created }
+        guard let move = metadata[moveKey], move["at"]?.stringValue == updated else { return updated }
+        return move["stated_at"]?.stringValue ?? updated
+    }
+
+    /// The metadata member that keeps a date across a move. It counts until the next update.
+    private static let moveKey = "mneme_moved"
+
+    /// Keeps the date of a remembered text that only moved, which would otherwise seem to replace newer facts.
+    mutating func keepDate(ifMovedFrom old: Memory) {
+        guard !namespace.hasSameBytes(as: old.namespace), content.hasSameBytes(as: old.content) else { return }
+        var fields = metadataObject
+        guard fields["derived_title"] != nil else { return }
+        fields[Self.moveKey] = ["at": .string(updatedAt), "stated_at": .string(old.statedAt)]
+        metadata = fields.text
+    }
 
     private static func object(_ text: String) -> JSONValue {
         do {

@@ -87,6 +87,73 @@ import Testing
             """)
     }
 
+    @Test func `store and consolidate keep projects apart before an agent has used them`() async throws {
+        try await shell(
+            """
+            repo a git@git.test:acme/api; repo b git@git.test:globex/api; repo global
+            at a mneme store -T t -c Tuesdays; at global mneme store -T t -c Sundays
+            note() { at b mneme store -T $1 -c Fridays | cut -d' ' -f2; }
+            at b mneme consolidate $(note one),$(note two) -T both -s Fridays
+            says both list b; lacks 'Tuesdays\\|Sundays' said; says Tuesdays list a; lacks Fridays said
+            """)
+    }
+
+    @Test func `projects find their memories without the record`() async throws {
+        try await shell(
+            """
+            repo a git@git.test:acme/api; repo b git@git.test:globex/api; keep a Tuesdays; keep b Fridays
+            mneme records delete api mneme.project; says Fridays list b; lacks Tuesdays said; says Tuesdays list a
+            """)
+    }
+
+    @Test func `an unusual remote names its project without credentials`() async throws {
+        try await shell(
+            """
+            repo a unset
+            for url in 'https://git.test/a/shop.git?token=secret' https://me:x/secret@git.test/a/shop git.test:a/shop/.git
+            do git -C a remote set-url origin "$url"
+              says '"git.test/a/shop","namespace":"shop"' at a mneme project --json
+            done
+            git -C a remote set-url origin codecommit://shop; says '"identity":"shop/' at a mneme project --json
+            """)
+    }
+
+    @Test func `a clone with a new remote says whose memories it shares`() async throws {
+        try await shell(
+            """
+            repo a git@git.test:acme/starter; keep a Tuesdays; git -C a remote set-url origin git@git.test:acme/shop
+            says 'Tuesdays.*still shares starter' list a
+            """)
+    }
+
+    @Test func `separated projects keep earlier conversations, and correct nothing for each other`() async throws {
+        try await shell(
+            #"""
+            repo a git@git.test:acme/api; repo b git@git.test:globex/api
+            id=$(mneme remember -n api Earlier | cut -d' ' -f2); mneme store -n api/conversations -T talk -c zebra
+            list a; list b; call recall '"query":"zebra"' | says talk at a agent
+            correct() { call correct '"id":"'$id'","text":"Fridays"' | at a agent; }
+            says 'another project' correct; $(grep -o 'mneme project move[^"]*' said)
+            says Corrected correct; says Nothing list b
+            """#)
+    }
+
+    @Test func `a moved fact keeps its date until it is stated again`() async throws {
+        try await shell(
+            #"""
+            repo shop; old='The deploy day is Tuesday'; mneme remember -n proto "$old"; mneme remember -n proto Twice
+            keep shop 'The deploy day is now Friday'; keep shop Twice
+            ask() { call recall '"query":"deploy day"' | at shop agent; }
+            mneme project move proto next; mneme project move next shop; says "outdated[^)]*) $old" ask
+            says Twice list shop; lacks ': Twice' said
+            keep shop "$old"; says Friday ask; lacks "outdated[^)]*) $old" said
+            """#)
+    }
+
+    @Test func `a project that is gone with its settings is not captured`() async throws {
+        try await shell("mneme mcp install --client claude --capture; says 'is gone' hook claude secret SessionEnd")
+    }
+
     @Test func `a root names the project, and remember warns without one`() async throws {
         try await shell(
             #"""

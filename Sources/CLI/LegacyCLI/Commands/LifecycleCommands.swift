@@ -140,7 +140,7 @@ enum LifecycleCommands {
         for id in call.list("ids") ?? [] { ids.append(try await call.memoryID(id, in: store)) }
         let id = try await store.consolidate(
             ids, title: call.text("title"), summary: call.text("summary"),
-            namespace: call["namespace"] ?? CallerIdentity.defaultNamespace())
+            namespace: call.ownNamespace(in: store))
         call.report(
             ["consolidated": .count(ids.count), "id": .string(id)], or: "consolidated \(ids.count) memories into: \(id)"
         )

@@ -17,7 +17,8 @@ public struct Checkout: Sendable {
     private(set) var configuredNamespace: String?
     /// The namespace that release 0.2.0 uses in this directory.
     public private(set) var legacyName: String?
-    private(set) var gitDirectory: String?
+    /// Nil outside a repository.
+    public private(set) var gitDirectory: String?
 
     public init(_ directory: String = ".") {
         self.init(Self.resolved(directory), clones: Self.localClonesMax)
@@ -42,15 +43,16 @@ public struct Checkout: Sendable {
         let origin = Self.git(["remote", "get-url", "origin"], in: top).first
         legacyName = origin.flatMap(CallerIdentity.name(ofRemote:)) ?? CallerIdentity.name(ofDirectory: top)
         identity = Self.identity(ofPath: root)
-        guard let url = origin ?? Self.onlyRemote(in: top), let name = CallerIdentity.name(ofRemote: url) else {
+        guard let url = (origin ?? Self.onlyRemote(in: top)).flatMap(ProjectIdentity.location),
+            let name = CallerIdentity.name(ofRemote: url)
+        else {
             return
         }
         if let remote = ProjectIdentity(name: name, url: url) {
             identity = remote
             return
         }
-        var source = Self.resolved(String(url.trimmingPrefix("file://")), in: root)
-        if source.hasSuffix("/.git") { source.removeLast(5) }
+        let source = Self.resolved(String(url.trimmingPrefix("file://")), in: root)
         if clones > 0, access(source + "/.git", F_OK) == 0 {
             identity = Self(source, clones: clones - 1).identity ?? identity
         } else if let bare = Self.identity(ofPath: source) {
@@ -72,6 +74,13 @@ public struct Checkout: Sendable {
 
     /// Whether the repository has been used as a project, or names one.
     public var isKnownProject: Bool { configuredNamespace != nil || !recordedIdentities.isEmpty }
+
+    /// Whether `mneme store` and `mneme consolidate` use the project, because their default namespace, the bare name,
+    /// can be that of another project.
+    public var replacesDefaultNamespace: Bool {
+        (isKnownProject || identity?.isRemote == true || legacyName == "global")
+            && legacyName == CallerIdentity.defaultNamespace()
+    }
 
     /// The identities from before the repository was moved or got its remote, newest first.
     var earlierIdentities: [ProjectIdentity] {

@@ -34,11 +34,31 @@ public struct ProjectIdentity: Hashable, Sendable {
 }
 
 extension ProjectIdentity {
+    /// Returns a remote's URL without a final `/.git` and the parts that can hold credentials.
+    /// - Returns: nil for an `ext::` remote, which is a command line.
+    static func location(ofRemote url: String) -> String? {
+        guard !url.hasPrefix("ext::") else { return nil }
+        var url = url
+        if let scheme = url.firstRange(of: "://"), url[..<scheme.lowerBound].lowercased().contains("http") {
+            var rest = url[scheme.upperBound...]
+            // A password can contain a slash that was not encoded.
+            let authority = rest.prefix { $0 != "/" }
+            let hasPassword = !authority.drop { $0 != ":" }.dropFirst().allSatisfy(\.isNumber)
+            if let end = authority.lastIndex(of: "@") ?? (hasPassword ? rest.lastIndex(of: "@") : nil) {
+                rest = rest[end...].dropFirst()
+            }
+            url = String(url[..<scheme.upperBound] + rest.prefix { $0 != "?" && $0 != "#" })
+        }
+        while url.hasSuffix("/") { url.removeLast() }
+        return url.hasSuffix("/.git") ? String(url.dropLast(5)) : url
+    }
+
     /// Returns nil if the URL is a local path.
     init?(name: String, url: String) {
         let scheme = url.firstRange(of: "://")
         let rest = url[(scheme?.upperBound ?? url.startIndex)...].lowercased()
-        guard !url.hasPrefix("file://"), let end = rest.firstIndex(of: scheme == nil ? ":" : "/"),
+        guard !url.hasPrefix("file://"),
+            let end = scheme == nil ? rest.firstIndex(of: ":") : rest.firstIndex(of: "/") ?? rest.endIndex,
             !rest[..<end].contains("/"), let server = rest[..<end].split(separator: "@").last
         else { return nil }
         var labels = server.prefix { $0 != ":" || server.hasPrefix("[") }.split(separator: ".")
@@ -48,6 +68,8 @@ extension ProjectIdentity {
         // Azure DevOps and Bitbucket Server have these segments in only one of their two forms of URL.
         var path = rest[end...].dropFirst().prefix { $0 != "?" }.split(separator: "/").filter { $0 != "_git" }
         if path.count > 2, ["v3", "scm"].contains(path[0]) { path.removeFirst() }
+        // In `codecommit://profile@shop`, only the profile tells accounts apart.
+        if path.isEmpty { path = [name.lowercased()[...]] }
         let address = labels.joined(separator: ".") + "/" + path.joined(separator: "/")
         self.init(name: name, address: address.hasSuffix(".git") ? String(address.dropLast(4)) : address)
     }

@@ -68,11 +68,11 @@ public struct ProjectMove {
         } while cursor?.stringValue != nil
     }
 
-    /// Moves one memory. If its title is in use at the target, the start of its id is appended.
+    /// Moves one memory. If its title is in use at the target, its id is appended.
     /// - Returns: Why the memory has not moved, or nil if it has.
     public func perform(_ step: Step) async throws -> String? {
         var conflict: String?
-        for title in [nil, "\(step.title) (\(step.id.prefix(8)))"] {
+        for title in [nil, "\(step.title) (\(step.id))"] {
             do {
                 let result = try await client.update(id: step.id, UpdateRequest(title: title, namespace: step.target))
                 return result == .notFound ? "it no longer exists" : nil

@@ -49,6 +49,7 @@ public struct ProjectResolver: Sendable {
                 return Project(namespace: namespace, reason: "the store has it registered for \(identity.address)")
             }
             let (project, hasMemories) = try await choose(for: checkout, identity, &entry)
+            if intent == .read, project.namespace != identity.name { checkout.recordIdentity() }
             guard intent == .write || (intent == .read && hasMemories) else { return project }
             entry.namespaces[identity.address] = project.namespace
             let result = entry.isReadable ? try await registry.write(entry) : .refused
@@ -111,19 +112,31 @@ public struct ProjectResolver: Sendable {
         for checkout: Checkout, _ identity: ProjectIdentity, _ entry: inout Entry
     ) async throws -> (project: Project, hasMemories: Bool) {
         let named = Project(namespace: identity.name, reason: "it is the name of \(identity.address)")
+        // Memories can arrive without the record, as they do from a federation peer.
+        if case let own = identity.name + identity.qualifier, try await registry.hasMemories(own) {
+            return (Project(namespace: own, reason: "it has the memories of \(identity.address)"), true)
+        }
         if entry.version == nil, try await registry.hasMemories(identity.name) {
             entry.adoptedAt = Date().timeIntervalSince1970
-            return (named, true)
+            let wasShared = try await registry.hasMemories(identity.name + "/" + identity.qualifier)
+            return (wasShared ? try await share(&entry, with: identity) : named, true)
         }
         let lowercase = ProjectIdentity(name: identity.name.lowercased(), address: identity.address)
         for other in [lowercase] + checkout.earlierIdentities.filter(identity.continues) where other != identity {
             guard let namespace = try await registry.entry(other.name).namespace(of: other) else { continue }
-            return (Project(namespace: namespace, reason: "the store has it registered for \(other.address)"), true)
+            var project = Project(namespace: namespace, reason: "the store has it registered for \(other.address)")
+            // A renamed remote looks the same as a new project that began as a clone.
+            if other.isRemote, other.name.lowercased() != lowercase.name {
+                project.notice =
+                    "This repository still shares \(namespace) with \(other.address). If it is a new project, run: "
+                    + "git config mneme.project \((identity.name + identity.qualifier).shellWord)"
+            }
+            return (project, true)
         }
         var apart = Project(
             namespace: identity.name + identity.qualifier, reason: "another project has the name \(identity.name)")
         if !entry.isReadable { return (try await registry.entry(apart.namespace).isReadable ? apart : named, false) }
-        if entry.namespaces.isEmpty { return (named, false) }
+        if entry.namespaces.values.allSatisfy({ $0.hasPrefix(identity.name + "@") }) { return (named, false) }
         if entry.adoptedAt.map(checkout.existed) == true { return (try await share(&entry, with: identity), true) }
         // Paths differ between teammates, so a key for this name alone is the better evidence.
         if !identity.isRemote, try await !registry.entry(apart.namespace).isReadable {

@@ -73,8 +73,11 @@ struct ProjectRecall {
         var other = query
         (other.reach, other.limit, other.wantsLaterFacts) = (.exact, Self.conversationsMax, nil)
         other.minScore = max(best, RecallQuery.usualMinScore)
-        other.namespace = project + "/conversations"
-        let said = await call.operations.supplementaryHits(other, call.caller)
+        var said: [RecallHit] = []
+        for name in [project, ProjectTools.sharedParent(of: project)].compactMap({ $0 }) {
+            other.namespace = name + "/conversations"
+            said += await call.operations.supplementaryHits(other, call.caller)
+        }
         hits.insert(contentsOf: said, at: hits.lastIndex { !$0.isWeak }.map { $0 + 1 } ?? 0)
         // These notes may belong to another project, so they are only named.
         other.namespace = Self.notes

@@ -146,6 +146,12 @@ enum ProjectTools {
         (correction.tier, correction.source) = (.long, "claude")
         if pins { correction.priority = RememberCommand.pinnedPriority }
         if let old = try await find(id, call)?.memory {
+            if let own = call.project, sharedParent(of: own) == old.namespace, namespace != old.namespace {
+                throw CallFailure(
+                    "\(id) is shared with another project, which would see the new text; remember the new fact "
+                        + "without replacing it, or ask the user to run: mneme project move \(old.namespace) \(own) \(id)"
+                )
+            }
             if let namespace, namespace != old.namespace {
                 throw CallFailure(
                     "\(id) is in \(old.namespace), not in \(namespace); to replace it there, give that namespace")
@@ -164,6 +170,12 @@ enum ProjectTools {
             return joined(
                 [answer] + lines(advice, done.copies, in: done.memory.namespace), done.warning.map { "Warning: " + $0 })
         }
+    }
+
+    /// Returns `shop` for the project `shop/@acme.5d01c7`. It holds what two projects wrote before they were separated.
+    static func sharedParent(of project: String) -> String? {
+        let parts = project.split(separator: "/")
+        return parts.count == 2 && parts[1].wholeMatch(of: /@(?:\w+\.)?[0-9a-f]{6}/) != nil ? String(parts[0]) : nil
     }
 
     /// Returns the lines of the memories after a heading, or none if there are no memories.

@@ -20,6 +20,7 @@ struct Fact {
 
     let row: Int64
     let memory: Memory
+    private let statedAt: String
     private let tokens: [String]
     /// The words other than stop words, without the ending of a plural.
     let words: Set<String>
@@ -30,6 +31,7 @@ struct Fact {
         guard memory.content.utf8.count <= Self.bytesMax, memory.wasStoredWithoutTitle else { return nil }
         self.row = row
         self.memory = memory
+        statedAt = memory.statedAt
         let all = segmenter.words(of: memory.content).map { String(decoding: $0, as: UTF8.self) }
         tokens = all
         words = Set(
@@ -39,7 +41,7 @@ struct Fact {
             || zip(all, all.dropFirst()).contains { Self.changePhrases.contains("\($0) \($1)") }
     }
 
-    func isLater(than other: Fact) -> Bool { (memory.updatedAt, row) > (other.memory.updatedAt, other.row) }
+    func isLater(than other: Fact) -> Bool { (statedAt, row) > (other.statedAt, other.row) }
 
     /// Whether most of the text is ASCII. An English model finds all texts of another script alike.
     var mayBeEnglish: Bool { 2 * memory.content.utf8.count { $0 < 0x80 } > memory.content.utf8.count }
