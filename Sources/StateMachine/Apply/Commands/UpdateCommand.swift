@@ -105,8 +105,7 @@ extension ApplyContext {
             return .versionConflict(current: existing.memory)
         }
         var updated = existing.memory
-        updated.title = command.title ?? updated.title
-        updated.namespace = command.namespace ?? updated.namespace
+        (updated.title, updated.namespace) = (command.title ?? updated.title, command.namespace ?? updated.namespace)
         if command.title != nil || command.namespace != nil {
             try freeTitle(updated.namespace, updated.title, at: command.at, sparing: [updated.id])
         }
