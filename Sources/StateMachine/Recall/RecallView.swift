@@ -95,8 +95,7 @@ struct RecallView {
     private func nearestOfPassing(
         _ query: [Float], count: Int, _ filter: RowFilter, _ vectors: RowVectors
     ) throws(VectorIndexError) -> [NearRow] {
-        var allowed = SlotBitmap(slots: vectors.slotCount)
-        eachPassing(filter) { row in vectors.slots.eachSlot(row, countMax: passagesMax) { allowed.insert($0) } }
+        let allowed = filter.passingSlots ?? slots(passing: filter, vectors)
         let later = SlotsAfter(first: vectors.slotCount) { value in
             let key = PassageKey(value)
             return key.passage < passagesMax && directory.packed(key.row).map(filter.passes) == true
@@ -105,6 +104,19 @@ struct RecallView {
             try vectors.index.search(query, count: wanted, breadth: breadth(wanted), allowed: allowed, later: later)
         }
         return Array(rows(found, filter).prefix(count))
+    }
+
+    /// Returns a filter for several searches in this view, which then need not test every row again.
+    func preparedForSearches(_ filter: RowFilter) -> RowFilter {
+        var prepared = filter
+        prepared.passingSlots = vectors.map { slots(passing: filter, $0) }
+        return prepared
+    }
+
+    private func slots(passing filter: RowFilter, _ vectors: RowVectors) -> SlotBitmap {
+        var allowed = SlotBitmap(slots: vectors.slotCount)
+        eachPassing(filter) { row in vectors.slots.eachSlot(row, countMax: passagesMax) { allowed.insert($0) } }
+        return allowed
     }
 
     /// Repeats the search with more results until they cover enough distinct rows, because a long memory can contribute

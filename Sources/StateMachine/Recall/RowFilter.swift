@@ -1,3 +1,5 @@
+import VectorIndex
+
 /// The conditions of a recall that can be checked against `RowDirectory`, cheaply enough to test every candidate.
 ///
 /// The filter may pass extra rows, but must never reject a row that the same conditions accept in SQL.
@@ -9,6 +11,8 @@ struct RowFilter {
     private var isListed: [Bool]?
     /// If set, no other row of the reader's snapshot passes, so only these need to be tested.
     var possibleRows: [Int64]?
+    /// The vectors of the rows that pass, if `RecallView.preparedForSearches` has listed them.
+    var passingSlots: SlotBitmap?
     private var visibleScopes: VisibleScopes?
     private var served: ServedNamespaces?
     private var tier: UInt8?

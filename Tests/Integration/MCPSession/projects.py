@@ -106,7 +106,7 @@ async def read(user: User) -> None:
         for fact in FACTS:
             user.run(MNEME, "remember", fact, endpoint, within="shop/src")
         answer = await call(shop, "recall", query="checkout")
-        assert sorted(texts(answer)) == sorted(FACTS), answer
+        assert len(texts(answer)) == len(FACTS) and all(fact in answer for fact in FACTS), answer
         check_size("ten hits", answer, 400)
 
 

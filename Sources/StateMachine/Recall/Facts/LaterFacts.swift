@@ -11,6 +11,8 @@ struct LaterFacts {
         static let leading = 0.5
         /// Below this, only the best follower of the hit itself goes before it.
         static let close = 0.55
+        /// A fact that is about as similar to three earlier ones only shares their topic, unless it is nearly a copy.
+        static let (leadOverThird, nearCopy) = (0.15, 0.7)
         /// What a shared word or name adds to the cosine, if no other earlier neighbour has it.
         static let (word, name, wordsMax) = (0.05, 0.15, 0.2)
     }
@@ -31,6 +33,7 @@ struct LaterFacts {
     private let terms: QueryTermMatcher
     private var chains: SuccessorChains
     private var hitRows: [String: Int64] = [:]
+    private var filters: [String: RowFilter] = [:]
     private var facts: [Int64: Fact?] = [:]
     private var knownNeighbours: [Int64: [Neighbour]] = [:]
 
@@ -98,7 +101,11 @@ struct LaterFacts {
     private mutating func predecessor(of later: Fact) throws(StoreError) -> Neighbour? {
         let earlier = try neighbours(of: later).filter { later.isLater(than: $0.fact) }
         let rare = later.words.filter { word in earlier.count { $0.fact.words.contains(word) } == 1 }
-        return earlier.map { ($0.fact, $0.similarity + bonus(for: rare, of: later, in: $0.fact)) }.max { $0.1 < $1.1 }
+        let ranked: [Neighbour] = earlier.map { ($0.fact, $0.similarity + bonus(for: rare, of: later, in: $0.fact)) }
+            .sorted { $0.1 > $1.1 }
+        guard ranked.count > 2, !later.reportsChange else { return ranked.first }
+        let needed = min(Similarity.nearCopy, ranked[2].similarity + Similarity.leadOverThird)
+        return ranked[0].similarity >= needed ? ranked[0] : nil
     }
 
     private func bonus(for words: Set<String>, of later: Fact, in earlier: Fact) -> Double {
@@ -119,7 +126,10 @@ struct LaterFacts {
         if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {
             var local = query
             (local.namespace, local.reach) = (own.memory.namespace, .exact)
-            let filter = RowFilter(local, now: now, directory: view.directory)
+            let filter =
+                filters[own.memory.namespace]
+                ?? view.preparedForSearches(RowFilter(local, now: now, directory: view.directory))
+            filters[own.memory.namespace] = filter
             for near in try view.nearest(vector, count: Self.neighboursMax, filter) {
                 if let other = try fact(near.row) { found.append((other, Double(near.cosine))) }
             }
