@@ -1,3 +1,5 @@
+import TextFormats
+
 /// The sentences of a prompt. The vector of a long prompt is close to none of its subjects, so the sentences that share
 /// words with memories are searched on their own.
 public struct PromptSentences: Sendable {
@@ -9,7 +11,7 @@ public struct PromptSentences: Sendable {
         "change",
         "remove", "delete", "check", "set", "build", "deploy", "implement", "show", "tell", "find", "open", "move",
     ]
-    private static let comparedLength = 400
+    private static let comparedBytes = 300
 
     private var sentences: [(text: String, terms: [RecallTerms.Term])] = []
 
@@ -33,13 +35,22 @@ public struct PromptSentences: Sendable {
     /// Returns the sentence that shares the most words with one of the memories, for its length, and the best other one
     /// that is a request. Among equals the later one wins, because a request usually follows its context.
     public func chosen(by memories: [Memory]) -> [String] {
-        let matcher = QueryTermMatcher(sentences.flatMap(\.terms), TextSegmenter())
-        let found = memories.map { matcher.presence(in: $0.title + " " + $0.content.prefix(Self.comparedLength)) }
-        var start = 0
-        let scored = sentences.map { text, terms -> (Double, Int, String) in
-            defer { start += terms.count }
-            let shared = found.map { $0[start..<start + terms.count].count { $0 } }.max() ?? 0
-            return (Double(shared) / Double(1 + terms.count).squareRoot(), start, text)
+        let segmenter = TextSegmenter()
+        var holders: [String: [Int]] = [:]
+        for (index, sentence) in sentences.enumerated() {
+            for form in sentence.terms.flatMap(\.forms) { holders[form, default: []].append(index) }
+        }
+        var best = [Int](repeating: 0, count: sentences.count)
+        for memory in memories {
+            let text = (memory.content + " " + memory.title).cut(toBytes: Self.comparedBytes)
+            var shared: [Int: Int] = [:]
+            for word in Set(segmenter.words(of: text).map { String(decoding: $0, as: UTF8.self) }) {
+                for index in holders[word] ?? [] { shared[index, default: 0] += 1 }
+            }
+            for (index, count) in shared { best[index] = max(best[index], count) }
+        }
+        let scored = sentences.enumerated().map { index, sentence in
+            (Double(best[index]) / Double(1 + sentence.terms.count).squareRoot(), index, sentence.text)
         }
         let ranked = scored.sorted(by: >).map(\.2)
         return Array(ranked.prefix(1)) + ranked.dropFirst().filter(Self.isRequest).prefix(1)

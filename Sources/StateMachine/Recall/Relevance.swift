@@ -12,7 +12,7 @@ struct Relevance {
     /// A text's words are counted in this many characters. With more, it is longer than nearly any query.
     private static let countedLength = 1_000
     /// What a text earns for 0, 1, 2, and 3 or more of a prompt's topic words.
-    private static let topicWords = [0, 0.12, 0.17, 0.22]
+    private static let topicWords = [0, 0.15, 0.19, 0.23]
     /// What a text loses if the prompt has no topic words, such as *try that again*.
     private static let noTopic = 0.25
     /// A question with no more terms than this is taken as keywords, even if they look like function words.

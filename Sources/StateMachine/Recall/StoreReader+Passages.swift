@@ -86,12 +86,9 @@ struct QueryTermMatcher {
     }
 
     /// Returns the number of terms that the text contains in any form.
-    func count(in text: String) -> Int { presence(in: text).count { $0 } }
-
-    /// Returns for each term whether the text contains it.
-    func presence(in text: String) -> [Bool] {
+    func count(in text: String) -> Int {
         let found = words(in: text)
-        return terms.map { forms in forms.contains { found.isSuperset(of: $0) } }
+        return terms.count { forms in forms.contains { found.isSuperset(of: $0) } }
     }
 
     private func words(in passage: String) -> Set<Int> {

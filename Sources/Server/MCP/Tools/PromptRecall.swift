@@ -14,17 +14,16 @@ enum PromptRecall {
         let size = prompt.context.utf8.count
         guard size <= promptBytesMax else { throw CallFailure("a hook's query is limited to \(promptBytesMax) bytes") }
         var (hits, seen) = ([RecallHit](), Set<String>())
-        /// Adds the hits of a text, and returns whether it was compared by meaning.
-        @discardableResult func recall(_ text: String, limit: Int) async throws -> Bool {
+        func recall(_ text: String, limit: Int) async throws {
             var query = prompt
             (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
             let found = try await call.operations.recall(query, touches: true, reranks: false, call.caller).value
             hits += found.hits.filter { $0.supersededBy == nil }.prefix(limit).filter {
                 seen.insert($0.memory.id).inserted
             }
-            return found.isHybrid && call.operations.languageHint(for: query) == nil
         }
-        if size <= wholeBytesMax, try await recall(prompt.context, limit: limit) || !hits.isEmpty { return hits }
+        if size <= wholeBytesMax { try await recall(prompt.context, limit: limit) }
+        guard hits.isEmpty else { return hits }
         let sentences = PromptSentences(prompt.context)
         guard sentences.count > (size > wholeBytesMax ? 0 : 1) else { return [] }
         let sample = try await call.operations.current(
