@@ -45,6 +45,9 @@ import struct RaftCore.SplitMix64
         "between May and July 2023": "2023-05-01..2023-07-31",
         "from May to July 2023": "2023-05-01..2023-07-31", "since May": "2025-05-01..",
         "between 2020 and 2022": "2020-01-01..2022-12-31", "from 2020 to 2022": "2020-01-01..2022-12-31",
+        "on 29.12.2023": "2023-12-29", "on 8.5.2023.": "2023-05-08", "on 12.29.2023": "2023-12-29",
+        "on 2023.12.29": "2023-12-29", "on 29.12.23": "2023-12-29", "at 29.12.23, 14:05": "2023-12-29",
+        "between 28.12.2023 and 03.01.2024": "2023-12-28..2024-01-03", "before 01.05.2023": "..2023-04-30",
     ]
 
     @Test func `common time expressions are parsed`() {
@@ -61,6 +64,8 @@ import struct RaftCore.SplitMix64
         "Which port was 2023?", "What did Jan 3 times refuse?", "What was on 1/2/2026?", "What was on 2023-02-30?",
         "Who has a birthday in May?", "What do we do on Friday?", "When do we deploy?", "What do I do after work?",
         "What was the last day of the trip like?", "Which was the last week of the course?", "",
+        "What was on 30.02.2023?", "What was on 13.13.2023?", "What was in 20.10.17?", "What was on 10.10.10.12?",
+        "What was in v1.2.2023?", "What was in version 1.2.2023?", "What was in 2023.1.2?", "What was 1.2.2023.4?",
         String(repeating: "log line ", count: 50) + "yesterday",
     ])
     func `text that only resembles a time is not a time constraint`(question: String) {
@@ -91,6 +96,8 @@ import struct RaftCore.SplitMix64
         #expect(times.fit([seventh...seventh]) == 1)
         #expect(times.fit([(Self.today - 1)...(Self.today - 1)]) == 1)
         #expect(times.fit([(seventh - 30)...(seventh - 30)]) == 0)
+        let dotted = MemoryTimes(title: "Ana", content: "[08.05.2023, 13:56:04] I went yesterday", created: Self.today)
+        #expect(dotted.fit([seventh...seventh]) == 1)
         #expect(MemoryTimes(title: "8 May 2023", content: "Nothing", created: Self.today).mentioned.isEmpty)
     }
 

@@ -23,9 +23,11 @@ extension RecallResponse {
 extension RecallHit.Parts {
     /// The score components, as shown in the `explain` field.
     public var json: JSONValue {
+        // Clients add up the fields that they know, so the conversation bonus has none of its own.
+        let context = neighbours + (conversation ?? 0)
         let parts: JSONValue = [
             "cosine": cosine.map(rounded) ?? .null, "meaning": rounded(meaning), "nearness": rounded(nearness),
-            "neighbours": rounded(neighbours), "standing": rounded(standing),
+            "neighbours": rounded(context), "standing": rounded(standing),
             "text_rank": textRank.map(rounded) ?? .null, "words": rounded(words),
         ]
         return parts.adding("time", time.map(rounded)).adding("superseded", superseded.map(rounded))

@@ -4,6 +4,14 @@
 /// To the reranker, *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more similar to
 /// the query.
 public enum ConversationTurns {
+    /// The boost for a turn whose speaker is named in the query.
+    public static let speakerBoost = 0.15
+    /// A reply that scores below the preceding turn gains this fraction of the difference.
+    public static let replyGapFraction = 0.6
+    /// Further speakers are sought in this many leading bytes.
+    private static let openingBytes = 2_048
+    /// Mentions of a name are sought in this many leading characters.
+    private static let mentionLength = 400
     /// The speaker's name must appear within this many bytes of the start.
     private static let headingBytes = 80
     /// A turn counts as a question if it has a question mark within this many bytes of its end.
@@ -17,24 +25,58 @@ public enum ConversationTurns {
     /// of a turn may name both participants.
     public static func areByNamedSpeaker(_ memories: [Memory], in question: String) -> [Bool] {
         let queryWords = words(of: question.prefix(1_000))
-        let lowered = Set(queryWords.map(folded))
-        // Chinese and Japanese have no space after a name, so match it as a substring.
-        func isAsked(_ name: String) -> Bool {
-            lowered.contains(name)
-                || (name.unicodeScalars.allSatisfy { $0.value >= 0x3000 } && queryWords.contains { $0.contains(name) })
-        }
+        let isAsked = nameMatcher(for: queryWords)
         let byContent = memories.map { speaker(of: $0.content).map(isAsked) ?? false }
         if byContent.contains(true) { return byContent }
-        let names = Set(queryWords.indices.dropFirst().filter { isName(at: $0, of: queryWords) }.map { queryWords[$0] })
-        return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
+        let names = names(among: queryWords)
+        return memories.map { !names.isDisjoint(with: titleWords(of: $0)) }
+    }
+
+    /// A stricter `areByNamedSpeaker`, for a ranking in which no reranker outweighs a wrong guess. A note or transcript
+    /// that mentions the speaker counts too, so that it does not fall behind that person's turns.
+    /// - Parameter speakers: The `soleSpeaker` of each memory.
+    static func areLikelyByNamedSpeaker(_ memories: [Memory], speakers: [String?], in question: String) -> [Bool] {
+        let queryWords = words(of: question.prefix(1_000))
+        let names = names(among: queryWords)
+        let known = Set(speakers.compactMap { $0 })
+        // A lower-case word may match a label, as in `Sleep: two hours`.
+        let allowsLowercase = names.isEmpty && known.count > 1
+        let possible = queryWords.filter { word in
+            names.contains(word)
+                || ((allowsLowercase || word.first?.isLowercase != true)
+                    && !RecallTerms.stopWords.contains(folded(word)))
+        }
+        let asked = known.filter(nameMatcher(for: possible))
+        if asked.isEmpty, names.isEmpty { return memories.map { _ in false } }
+        return zip(memories, speakers).map { memory, speaker in
+            var text: [Substring] { words(of: memory.content.prefix(mentionLength)) }
+            guard asked.isEmpty else {
+                return speaker.map(asked.contains) ?? asked.contains(where: nameMatcher(for: text))
+            }
+            // A name that the text repeats is its subject, not its speaker.
+            let inTitle = names.intersection(titleWords(of: memory))
+            return !inTitle.isEmpty && inTitle.isDisjoint(with: text)
+        }
+    }
+
+    /// Returns the speaker of a single turn, or nil for a note and for a transcript with several speakers.
+    static func soleSpeaker(of content: String) -> String? {
+        guard let first = speaker(of: content) else { return nil }
+        let lines = content.utf8.prefix(openingBytes).split(separator: UInt8(ascii: "\n")).dropFirst()
+        return lines.allSatisfy { speaker(of: String(decoding: $0, as: UTF8.self)) ?? first == first } ? first : nil
     }
 
     /// Whether `reply`, which was stored just after `turn`, may answer it.
     public static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
-        guard containsQuestion(turn), let asked = Timestamp.instant(turn.createdAt),
-            let replied = Timestamp.instant(reply.createdAt)
-        else { return false }
-        return abs(replied.seconds - asked.seconds) <= replySecondsMax
+        containsQuestion(turn) && areCloseInTime(turn, reply)
+    }
+
+    /// Whether two memories were stored soon enough after each other to belong to one conversation.
+    static func areCloseInTime(_ one: Memory, _ other: Memory) -> Bool {
+        guard let first = Timestamp.instant(one.createdAt), let second = Timestamp.instant(other.createdAt) else {
+            return false
+        }
+        return abs(second.seconds - first.seconds) <= replySecondsMax
     }
 
     /// A stricter `isReply`, for a memory that has no other evidence of relevance. A note that continues after its
@@ -92,6 +134,22 @@ public enum ConversationTurns {
         let scalars = name.lowercased().unicodeScalars.filter { $0 != "\u{307}" }.map { $0 == "ı" ? "i" : $0 }
         return String(String.UnicodeScalarView(scalars))
     }
+
+    /// Returns a test of whether a folded name is among the words.
+    private static func nameMatcher(for words: [Substring]) -> (String) -> Bool {
+        let lowered = Set(words.map(folded))
+        // Chinese and Japanese have no space after a name, so match it as a substring.
+        return { name in
+            lowered.contains(name)
+                || (name.unicodeScalars.allSatisfy { $0.value >= 0x3000 } && words.contains { $0.contains(name) })
+        }
+    }
+
+    private static func names(among words: [Substring]) -> Set<Substring> {
+        Set(words.indices.dropFirst().filter { isName(at: $0, of: words) }.map { words[$0] })
+    }
+
+    private static func titleWords(of memory: Memory) -> [Substring] { words(of: memory.title.prefix { $0 != ":" }) }
 
     /// Whether the word is capitalized and not next to a number, which would suggest a month.
     private static func isName(at position: Int, of words: [Substring]) -> Bool {

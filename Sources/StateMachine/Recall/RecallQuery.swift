@@ -103,7 +103,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
 
 /// A memory returned by recall, with its score.
 public struct RecallHit: Hashable, Sendable, Codable {
-    /// The components of a score. Before rounding it is `(words + meaning + neighbours + time + standing) · nearness`.
+    /// The components of a score. Before rounding it is `sum · nearness`.
     public struct Parts: Hashable, Sendable, Codable {
         /// The cosine similarity of the query and the memory, or nil if they were not compared.
         public var cosine: Double?
@@ -115,6 +115,8 @@ public struct RecallHit: Hashable, Sendable, Codable {
         public var meaning: Double = 0
         /// The bonus from adjacent memories that match well.
         public var neighbours: Double = 0
+        /// The bonus for its speaker or its place in a conversation, or nil if it has none.
+        public var conversation: Double?
         /// The bonus for matching the time that the query asks about, or nil if the query mentions no time.
         public var time: Double?
         /// Whether the query asks about a period, and the memory fits it fully.
@@ -129,7 +131,7 @@ public struct RecallHit: Hashable, Sendable, Codable {
         /// `minScore`.
         public var relevance: Double?
         /// The score before the nearness factor and rounding are applied.
-        public var sum: Double { words + meaning + neighbours + (time ?? 0) + standing }
+        public var sum: Double { words + meaning + neighbours + (time ?? 0) + standing + (conversation ?? 0) }
         public init() {}
     }
     /// A fact that was remembered after a hit, and resembles it.

@@ -68,14 +68,14 @@ extension StoreReader {
         var isFirst = true
         while true {
             let candidates = try defaultCandidates(query, view, pool: pool, rareWordsSuffice: isFirst, now: now)
-            let found = try verified(candidates, query, now: now)
+            let found = try verifiedWithBonus(candidates, query, view, now: now)
             let isFull = found.hits.count >= Int(StoreReader.limit(query.limit))
             if found.refused == 0 || isFull { return found.hits }
             if !isFirst, found.refused >= Bounds.pool {
                 // A larger pool may still be filled by rows that SQL rejects, so switch to an exact filter.
                 let exact = try exactView(view, for: query, now: now)
                 let passing = try defaultCandidates(query, exact, pool: pool, rareWordsSuffice: false, now: now)
-                return try verified(passing, query, now: now).hits
+                return try verifiedWithBonus(passing, query, exact, now: now).hits
             }
             if !isFirst { return found.hits }
             pool *= 8

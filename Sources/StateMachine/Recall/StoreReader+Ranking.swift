@@ -148,12 +148,14 @@ extension StoreReader {
         return exact
     }
 
+    /// Hits, the row of each, and the number of candidates that were rejected.
+    typealias VerifiedHits = (hits: [RecallHit], rows: [Int64], refused: Int)
+
     /// Loads the candidates that exist in this snapshot and meet the SQL conditions. This is needed because the
     /// in-memory indexes are approximate and may be slightly ahead of or behind the snapshot.
-    /// - Returns: the hits, and the number of candidates that were rejected.
     func verified(
         _ candidates: [RecallCandidate], _ query: RecallQuery, now: String
-    ) throws(StoreError) -> (hits: [RecallHit], refused: Int) {
+    ) throws(StoreError) -> VerifiedHits {
         var parts = conditions(of: query, now: now)
         parts.require("memories.row = ?")
         let statement = try database.statement(
@@ -163,25 +165,25 @@ extension StoreReader {
         var hits: [RecallHit] = []
         var refused = 0
         var ids: [Int64: String] = [:]
-        var previous: [Int64?] = []
+        var passed: [RecallCandidate] = []
         for candidate in candidates where hits.count < limit {
             try statement.bind(parts.arguments + [.integer(candidate.row)])
             if try statement.step() {
                 let memory = MemoryRow(statement).memory
                 hits.append(RecallHit(memory: memory, score: candidate.score, parts: candidate.parts))
                 if query.wantsSequence { ids[candidate.row] = memory.id }
-                previous.append(candidate.previous)
+                passed.append(candidate)
             } else {
                 refused += 1
             }
             statement.reset()
         }
-        for (offset, row) in previous.enumerated() { hits[offset].follows = row.flatMap { ids[$0] } }
+        for offset in hits.indices { hits[offset].follows = passed[offset].previous.flatMap { ids[$0] } }
         let sorted = hits.enumerated().sorted { left, right in
             if left.element.score != right.element.score { return left.element.score > right.element.score }
             return left.element.memory.id.utf8.lexicographicallyPrecedes(right.element.memory.id.utf8)
         }
-        return (sorted.map(\.element), refused)
+        return (sorted.map(\.element), sorted.map { passed[$0.offset].row }, refused)
     }
 
     /// `score / (1 + 0.3 d)` for a memory d levels above the queried namespace; equal scores keep their order.

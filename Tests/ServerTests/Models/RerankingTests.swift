@@ -200,6 +200,17 @@ private final class NumberReranker: TextReranking {
         }
     }
 
+    @Test func `the reranker's boost replaces the conversation bonus`() async throws {
+        try await Self.run { node in
+            await node.expect(201, "POST memories", "{'title':'t','content':'Ana: boat 0'}", by: "root")
+            for reranks in [true, false] {
+                let line = "GET recall?context=Ana+boat&explain=true&rerank=\(reranks)"
+                let parts = await node.expect(200, line, by: "root")["memories"]?.arrayValue?.first?["explain"]
+                #expect(parts?["neighbours"]?.doubleValue == (reranks ? 0 : 0.15))
+            }
+        }
+    }
+
     @Test func `speakers and questions are recognized in other scripts`() throws {
         func turn(_ content: String) -> Memory {
             Memory(

@@ -85,20 +85,16 @@ public struct RecallResponse: Sendable {
         let sums = zip(hits, own).map { $0.parts.sum + $1 }
         let indexByID = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
         return hits.indices.map { index in
-            var share = own[index] + (byNamed[index] ? speakerBoost : 0)
+            var share = own[index] + (byNamed[index] ? ConversationTurns.speakerBoost : 0)
             if let turn = hits[index].follows.flatMap({ indexByID[$0] }),
                 ConversationTurns.isReply(hits[index].memory, to: hits[turn].memory)
             {
-                share += replyGapFraction * max(0, sums[turn] - sums[index])
+                share += ConversationTurns.replyGapFraction * max(0, sums[turn] - sums[index])
             }
             return share
         }
     }
 
-    /// The boost for a conversation turn whose speaker is named in the query.
-    fileprivate static let speakerBoost = 0.15
-    /// A reply that scores below the preceding turn gains this fraction of the difference.
-    private static let replyGapFraction = 0.6
     /// The logit that earns no boost. The model gives slightly more than this to a text unrelated to the query.
     private static let logitMin = -12.0
     private static let boostPerLogit = 0.05
@@ -140,9 +136,12 @@ extension MemoryOperations {
     func rerank(
         _ candidates: RecallResult, for query: RecallQuery, by reranker: RerankingService, _ caller: Caller
     ) async throws(OperationError) -> RecallResponse {
-        let hits = candidates.hits
+        // The reranker's boosts take the place of the conversation bonus, unless it reads nothing.
+        var plain = candidates
+        for index in plain.hits.indices { plain.hits[index].parts.conversation = nil }
+        let hits = plain.hits
         let byNamed = ConversationTurns.areByNamedSpeaker(hits.map(\.memory), in: query.context)
-        let priorScores = zip(hits, byNamed).map { $0.parts.sum + ($1 ? RecallResponse.speakerBoost : 0) }
+        let priorScores = zip(hits, byNamed).map { $0.parts.sum + ($1 ? ConversationTurns.speakerBoost : 0) }
         let best = hits.indices.sorted { (priorScores[$0], $1) > (priorScores[$1], $0) }
             .prefix(reranker.options.candidatesMax)
         // Reserve half of the caller's remaining time for building the response.
@@ -160,6 +159,7 @@ extension MemoryOperations {
         // The key may have been revoked during reranking.
         try reauthenticate(caller)
         return RecallResponse(
-            candidates, logits: Dictionary(uniqueKeysWithValues: zip(best, logits)), byNamed: byNamed, for: query)
+            logits.isEmpty ? candidates : plain, logits: Dictionary(uniqueKeysWithValues: zip(best, logits)),
+            byNamed: byNamed, for: query)
     }
 }

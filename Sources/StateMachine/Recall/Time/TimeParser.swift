@@ -55,6 +55,7 @@ struct TimeParser {
         guard opener.number != nil || Self.openers.contains(opener.word) else { return nil }
         // A token joined to the previous one is part of a name or number, except in *mid-May* and `8 May,2023`.
         if let tie = self[position].joiner, tie != UInt8(ascii: ","), self[position - 1].word != "mid" { return nil }
+        if let date = dottedDate(at: position) { return date }
         return numericDate(at: position) ?? daySpan(at: position) ?? namedDate(at: position)
             ?? partOfMonth(at: position) ?? monthOrSeason(at: position) ?? year(at: position) ?? nearDay(at: position)
             ?? ago(at: position) ?? trailingPeriod(at: position) ?? shifted(at: position)
@@ -86,6 +87,33 @@ struct TimeParser {
         }
         let date = CalendarDate(year: year, month: month, day: third.number ?? 0)
         guard date.exists else { return nil }
+        return TimeMention(days: date.number...date.number, kind: .absolute, tokens: position..<(position + 3))
+    }
+
+    /// `29.12.2023`, `8.5.2023` and `2023.12.29`. The month is first only where it must be, as in `12.29.2023`.
+    ///
+    /// `29.12.23` looks like a version number, so it needs *on* before it or a time of day after it.
+    private func dottedDate(at position: Int) -> TimeMention? {
+        let dot = UInt8(ascii: ".")
+        guard self[position + 1].joiner == dot, self[position + 2].joiner == dot else { return nil }
+        let (start, middle, end, next) = (self[position], self[position + 1], self[position + 2], self[position + 3])
+        guard let first = start.number, let second = middle.number, let third = end.number, middle.digits <= 2,
+            next.joiner != dot || next.digits == 0, self[position - 1].word != "version"
+        else { return nil }
+        let isPadded = middle.digits == 2 && end.digits == 2
+        let hasTime = next.number != nil && self[position + 4].joiner == UInt8(ascii: ":")
+        let date: CalendarDate
+        if let year = end.year, start.digits <= 2 {
+            let (day, month) = second > 12 ? (second, first) : (first, second)
+            date = CalendarDate(year: year, month: month, day: day)
+        } else if let year = start.year, isPadded {
+            date = CalendarDate(year: year, month: second, day: third)
+        } else if start.digits == 2, isPadded, hasTime || self[position - 1].word == "on" {
+            date = CalendarDate(year: 2000 + third, month: second, day: first)
+        } else {
+            return nil
+        }
+        guard (1...12).contains(date.month), date.exists else { return nil }
         return TimeMention(days: date.number...date.number, kind: .absolute, tokens: position..<(position + 3))
     }
 
