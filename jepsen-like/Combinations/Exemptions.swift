@@ -23,7 +23,8 @@ enum Exemptions {
 
     // MARK: Undo
 
-    /// An expiry that has passed starts again, and a recalled memory keeps its later default expiry and its rank (history.md).
+    /// An expiry that has passed starts again, and a recalled memory keeps its later default expiry and its rank
+    /// (history.md).
     static func fieldsNotUndone(of earlier: Row, after changes: [Transition], now: String) -> [String] {
         let recalls = changes.filter(\.isRecall)
         if recalls.contains(where: { $0.changedIDs.contains(earlier.id) }) {
@@ -65,5 +66,4 @@ enum Exemptions {
 
     /// Only a change of another author's memory needs `delete`, and some memories have no author (policies.md).
     static func needsOnlyWrite(_ agent: Agent, toChange row: Row) -> Bool { ["", agent.rawValue].contains(row.author) }
-
 }
