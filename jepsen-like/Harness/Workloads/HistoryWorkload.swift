@@ -34,6 +34,12 @@ public struct HistoryWorkload: Workload {
             guard let old = worker.bed.recent(title, among: .max, &worker.rng) else { return }
             let request = ClientRequest.post("/api/v2/memories/\(id)/revert", ["version": old["version"] ?? .null])
             await Self.change("revert", title, old, request, &worker)
+        case 18:
+            // The limit is never reached, so it must not cost any version.
+            let limit: JSONValue = ["history_bytes": .count(Int.random(in: (1 << 30)...(1 << 31), using: &worker.rng))]
+            await worker.perform("limit", key: "retention", limit, summarize: { _ in .null }) {
+                await MnemeDatabase.send(.with("PUT", "/api/v2/retention", limit), on: $0)
+            }
         default: await Self.readHistory(of: memory, &worker)
         }
     }
