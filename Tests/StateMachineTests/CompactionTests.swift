@@ -87,6 +87,19 @@ import Testing
         #expect(try indexBytes() < before / 10 && found().count == Self.keptCount + 3)
     }
 
+    @Test(arguments: [30, 570])
+    func `after a mass removal the merge is urgent, and the vacuum is not`(batchSize: Int) throws {
+        let before = try indexBytes()
+        #expect(!test.store.isCompactionUrgent)
+        for start in stride(from: Self.keptCount, to: Self.storedCount, by: batchSize) {
+            try test.apply((start..<start + batchSize).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
+        }
+        #expect(test.store.isCompactionUrgent)
+        for _ in 0..<10 where test.store.isCompactionUrgent { #expect(try test.store.compactStep() != .vacuumed) }
+        #expect(try indexBytes() < before / 2 && !test.store.isCompactionUrgent)
+        #expect(try test.store.compactStep() == .vacuumed)
+    }
+
     @Test func `a store that is too large to vacuum asks for a rewrite, which shrinks it`() throws {
         test.options.vacuumBytes = (1 << 10)...(2 << 10)
         try test.reopen()

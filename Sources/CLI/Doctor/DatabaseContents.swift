@@ -3,12 +3,14 @@ import JSON
 
 /// What takes the space in a node's database, and the commands that free it.
 struct DatabaseContents {
+    private static let forget =
+        "remove memories with mneme forget --namespace NAME, then mneme archive purge --namespace NAME"
     private static let remedies = [
-        "history": "drop the history with mneme retention --history 0s, or limit it with --history-bytes",
-        "memories": "remove memories with mneme forget --namespace NAME, then mneme archive purge --namespace NAME",
+        "history": "limit the history with mneme retention --history-bytes, or turn it off with --history 0s",
+        "memories": forget, "text_index": forget,
         "archive": "empty the archive with mneme archive purge",
         "records": "remove records with mneme records erase NAME --no-wait",
-        "audit_log": "shorten the audit log with mneme retention --audit 1h --history 1h",
+        "audit_log": "shorten both the audit log and the history with mneme retention --audit 1h --history 1h",
         "outcomes": "wait for the outcomes of idempotent writes to expire, which takes 24 hours",
     ]
 

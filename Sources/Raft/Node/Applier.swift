@@ -112,7 +112,7 @@ final class Applier: @unchecked Sendable {
                 // A node that has stopped is closing its state machine.
                 if !isFinished { isEndDue = true }
             case .housekeeping:
-                try runHousekeepingIfIdle()
+                try runHousekeepingIfDue()
             case .prepareSnapshot(let peer):
                 try apply(&gathered)
                 callbacks.snapshot(.pinned(peer: peer, work: try machine.prepareSnapshot()))
@@ -151,9 +151,10 @@ final class Applier: @unchecked Sendable {
         }
     }
 
-    private func runHousekeepingIfIdle() throws(StateMachineError) {
+    private func runHousekeepingIfDue() throws(StateMachineError) {
         let isQuiet = idleDetector.check(nowNanoseconds: clock.monotonicNanoseconds())
-        guard isQuiet, gathered.isEmpty, !isFinished, diskFullBackoffNanoseconds == 0 else { return }
+        guard gathered.isEmpty, !isFinished, diskFullBackoffNanoseconds == 0 else { return }
+        guard isQuiet || machine.isHousekeepingUrgent else { return }
         do throws(StateMachineError) {
             guard try machine.runHousekeeping() else { return }
         } catch {

@@ -166,6 +166,8 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// Does one bounded step of housekeeping that does not change the replicated state. Called while the node is idle.
     /// - Returns: whether disk space was freed, in which case the log should be compacted too.
     func runHousekeeping() throws(StateMachineError) -> Bool
+    /// Whether `runHousekeeping` should also be called while the node is busy.
+    var isHousekeepingUrgent: Bool { get }
     /// Makes the applied state durable and returns the position up to which the log may be compacted. That may be less
     /// than the applied position if the disk is full.
     func checkpoint() throws(StateMachineError) -> LogPosition
@@ -203,6 +205,7 @@ extension ReplicatedStateMachine {
     public var hasOpenTransaction: Bool { false }
     public func endTransaction() {}
     public func runHousekeeping() -> Bool { false }
+    public var isHousekeepingUrgent: Bool { false }
     public func diskSpace() -> StateMachineDiskSpace { StateMachineDiskSpace() }
     public func discardAllIncoming() {}
 

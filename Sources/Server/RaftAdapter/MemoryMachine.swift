@@ -55,6 +55,8 @@ public final class MemoryMachine: ReplicatedStateMachine {
         do throws(StoreError) { try store.endTransaction() } catch { throw failure(error) }
     }
 
+    public var isHousekeepingUrgent: Bool { store.isCompactionUrgent }
+
     public func runHousekeeping() throws(StateMachineError) -> Bool {
         do throws(StoreError) { return try store.compactStep() == .vacuumed } catch { throw failure(error) }
     }

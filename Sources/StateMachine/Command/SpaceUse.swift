@@ -4,7 +4,7 @@ public enum SpaceUse: Sendable {
     /// It needs a little space, but is a step towards freeing more. A deletion, for example, moves a text to the
     /// history and leaves a tombstone.
     case prepares
-    /// It frees space, or is bookkeeping of constant size on which removals depend.
+    /// It frees space, or is bookkeeping of constant size that must not stop.
     case frees
 }
 
@@ -15,6 +15,17 @@ extension Command {
         case .retention, .capacity, .trimHistory, .purge, .erase, .eraseRecords, .collectRecords, .removeRequest,
             .unsubscribe, .reportScrub, .requestTime, .reportTime, .ageLeases, .endLeases:
             .frees
+        // Records go on expiring, and a reader is not told that its renewal has failed.
+        case .renewRecords: .frees
+        case .key(.revoke): .frees
+        case .lease(let command):
+            switch command.action {
+            case .release, .leave: .prepares
+            case .acquire, .renew: .adds
+            }
+        // A full shard must still learn of revoked keys, and end a move that has paused writes or left copies.
+        case .fleet(.moveStep(let command)): if case .abort = command.step { .frees } else { .prepares }
+        case .fleet(.adopt), .fleet(.move), .fleet(.reportSite): .prepares
         case .delete, .forget, .collect, .unlink, .clearStandard, .decide, .key, .settleDeliveries,
             .recordProgress:
             .prepares

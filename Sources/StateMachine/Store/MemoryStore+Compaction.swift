@@ -21,6 +21,8 @@ struct CompactionProgress {
     var isMerging = false
     /// The highest number of memories since the last merge ended.
     var rowsMax = 0
+    /// The number of memories at the last look during a mass removal. Nil once that has ended and is merged.
+    var rowsDuringRemoval: Int?
     /// Whether the last idle step found the database mostly free, but too large for `VACUUM`.
     var wantsRewrite = false
 }
@@ -46,8 +48,23 @@ extension MemoryStore {
                 try commitAcknowledged(writer)
                 try flushTextTail(writer)
                 if try mergeTextIndex(writer, pages: Self.mergePages) { return .merged }
+                if let earlier = writer.compaction.rowsDuringRemoval {
+                    writer.compaction.rowsDuringRemoval = memoryCount < earlier ? memoryCount : nil
+                    writer.compaction.rowsMax = memoryCount
+                    // The store may be busy, and VACUUM would block its writes.
+                    return .nothing
+                }
                 return try vacuum(writer) ? .vacuumed : .nothing
             }
+        }
+    }
+
+    /// Whether `compactStep` should run even on a busy store, because a mass removal has made searches slow. Call it
+    /// only on the apply queue.
+    public var isCompactionUrgent: Bool {
+        writerLock.withLock {
+            guard let writer else { return false }
+            return detectMassRemoval(writer) || writer.compaction.rowsDuringRemoval != nil
         }
     }
 
@@ -63,12 +80,19 @@ extension MemoryStore {
                 guard mayCompact(writer), try mergeTextIndex(writer, pages: Self.busyMergePages) else { break }
             }
         }
+        guard detectMassRemoval(writer) else { return }
+        if try !mergeTextIndex(writer, pages: Self.busyMergePages) { writer.compaction.rowsMax = memoryCount }
+    }
+
+    /// Returns whether half of all memories have gone since the last merge, and records that.
+    private func detectMassRemoval(_ writer: Writer) -> Bool {
         let rows = memoryCount
         writer.compaction.rowsMax = max(writer.compaction.rowsMax, rows)
         guard writer.compaction.rowsMax - rows >= max(Int(options.mergeRowsMin), rows), mayCompact(writer) else {
-            return
+            return false
         }
-        if try !mergeTextIndex(writer, pages: Self.busyMergePages) { writer.compaction.rowsMax = rows }
+        writer.compaction.rowsDuringRemoval = rows
+        return true
     }
 
     private var memoryCount: Int { index.state.withLock { $0.directory.count } }
@@ -91,6 +115,7 @@ extension MemoryStore {
     /// adding a delete marker for each of its terms, and searches read both entries until a merge removes them.
     /// Automatic merges reach the oldest segments only after the index has grown many times over.
     private func mergeTextIndex(_ writer: Writer, pages: Int) throws(StoreError) -> Bool {
+        guard canGrow(writer, pages: pages) else { return false }
         let rows = Int64(memoryCount)
         let removedRows = writer.context.meta.nextRow - 1 - rows
         if !writer.compaction.isMerging {
@@ -116,6 +141,14 @@ extension MemoryStore {
         }
         try checkpointIfDue(writer)
         return true
+    }
+
+    /// Whether the Raft log could still resume after these pages are added. A merge writes pages before it frees any,
+    /// and the file keeps its size.
+    private func canGrow(_ writer: Writer, pages: Int) -> Bool {
+        guard writer.isNearLowMark, let free = diskStatus().freeBytes else { return true }
+        let growth = Int64(pages) * writer.pageBytes - directory.growth.unusedBytes
+        return growth <= 0 || free >= options.lowMarkBytes / 8 * 7 + growth - directory.growth.walBytes
     }
 
     /// Runs `VACUUM` if enough of the database is free. Incremental vacuum is not used, because it needs a pointer map

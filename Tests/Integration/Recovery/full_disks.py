@@ -29,14 +29,14 @@ class SmallCluster(Cluster):
 
 
 @contextlib.contextmanager
-def small_cluster() -> Iterator[Cluster]:
+def small_cluster(count: int = 3) -> Iterator[Cluster]:
     with Sandbox() as sandbox, contextlib.ExitStack() as mounts:
-        for place in range(3):
+        for place in range(count):
             volume = sandbox.home / f"volume-{place}"
             volume.mkdir()
             subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MEBIBYTES}m", "mneme-test", volume], check=True)
             mounts.callback(subprocess.check_call, ["umount", "-l", volume])
-        yield SmallCluster(sandbox, [[], [], []])
+        yield SmallCluster(sandbox, [[] for _ in range(count)])
 
 
 def noise(count: int) -> str:
@@ -100,6 +100,14 @@ def kept(node: Node) -> object:
         node.call("POST", "/api/v2/read", {"reads": [{"space": ["kept"], "key": "0-0"}]})["results"])
 
 
+def check_renewal(node: Node) -> None:
+    def expiry() -> str:
+        body = {"reads": [{"space": ["session"], "key": "open", "renew": True}]}
+        return str(re.findall('"expires_at":"([^"]+)', request(node.port, "POST", "/api/v2/read", body)[1])[0])
+    earlier = expiry()
+    until("a read renews its record", lambda: expiry() > earlier, 20)
+
+
 def check_larger_disk(cluster: Cluster, expected: object) -> None:
     """Restores the directory of a stopped node outside its full volume."""
     target = str(cluster.sandbox.home / "larger")
@@ -119,6 +127,8 @@ def check(cluster: Cluster, case: str, restarts: bool) -> None:
     spare = first.store("spare")
     first.call("POST", *records(2, 100, "kept")(0))
     first.call("POST", "/api/v1/archive", {"ids": [first.store("archived", namespace="kept")]})
+    first.call("POST", "/api/v2/write", {"steps": [
+        {"op": "put", "space": ["session"], "key": "open", "value": 1, "ttl_secs": 3_600}]})
     expected = kept(first)
 
     refusal = fill(cluster, write)
@@ -131,6 +141,7 @@ def check(cluster: Cluster, case: str, restarts: bool) -> None:
         refusal = fill(cluster, write)
     cluster.run("delete", spare)
     cluster.run("records", "delete", "kept", "0-1")
+    check_renewal(cluster.nodes[0])
     diagnosis = cluster.sandbox.attempt("doctor", f"--endpoints={cluster.endpoints}").stdout
     assert f"the database holds {kind}" in " ".join(diagnosis.split()), diagnosis
 
@@ -150,11 +161,33 @@ def check(cluster: Cluster, case: str, restarts: bool) -> None:
     cluster.run("backup", str(cluster.sandbox.home / "backups"))
 
 
+def check_low_reserve(cluster: Cluster) -> None:
+    """Memories can be removed when less than half the reserve is left, as on a disk that an earlier release filled."""
+    await_nodes(cluster)
+    for number in range(200):
+        cluster.nodes[0].call("POST", *memory(number))
+    for node in cluster.nodes:
+        with (Path(node.data).parent / "ballast").open("wb", buffering=0) as ballast:
+            while (space := node.call("GET", "/cluster/v1/status")["storage"])["free_bytes"] > 3_900_000:
+                ballast.write(bytes(250_000 if space["low"] else 2_000_000))
+
+    def is_removed() -> bool:
+        result = cluster.sandbox.attempt("forget", "--namespace=filler", f"--endpoints={cluster.endpoints}")
+        cluster.run("archive", "purge", "--namespace=filler")
+        return result.returncode == 0
+    assert any(is_removed() for _ in range(5)), "the forget is still refused"
+    until("writes resume", lambda: request(cluster.ports[0], "POST", *memory(0))[0] < 300)
+
+
 def main() -> None:
     for case, restarts in itertools.product(sys.argv[1:] or CASES, (False, True)):
         with small_cluster() as cluster:
             check(cluster, case, restarts)
         print(f"ok: {case}{', after a restart' if restarts else ''}", flush=True)
+    if "memories" in (sys.argv[1:] or CASES):
+        with small_cluster(1) as cluster:
+            check_low_reserve(cluster)
+        print("ok: memories, with a low reserve")
 
 
 if __name__ == "__main__":

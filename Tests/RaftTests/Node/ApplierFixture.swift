@@ -37,6 +37,7 @@ final class RecordingMachine: ReplicatedStateMachine, @unchecked Sendable {
     var hasOpenTransaction = false
     var endError: StateMachineError?
     var housekeepingCount = 0
+    var isHousekeepingUrgent = false
     var housekeepingResult = Result<Bool, StateMachineError>.success(false)
     func runHousekeeping() throws(StateMachineError) -> Bool {
         housekeepingCount += 1

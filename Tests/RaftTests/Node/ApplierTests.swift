@@ -59,6 +59,16 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
         #expect(fixture.machine.housekeepingCount == 3 && fixture.failures.isEmpty)
     }
 
+    @Test func `urgent housekeeping does not wait until the node is idle`() {
+        let fixture = ApplierFixture()
+        fixture.machine.isHousekeepingUrgent = true
+        fixture.submit(entries(1...100))
+        fixture.run()
+        fixture.submit(.housekeeping)
+        fixture.run()
+        #expect(fixture.machine.housekeepingCount == 1)
+    }
+
     @Test func `an interval with a few slow entries does not count as idle`() {
         var detector = IdleDetector(NodeOptions())
         let results = (1...7).map { second in

@@ -39,6 +39,7 @@ final class ObservedStateMachine: ReplicatedStateMachine, @unchecked Sendable {
 
     var hasOpenTransaction: Bool { machine.hasOpenTransaction }
     func endTransaction() throws(StateMachineError) { try machine.endTransaction() }
+    var isHousekeepingUrgent: Bool { machine.isHousekeepingUrgent }
     func runHousekeeping() throws(StateMachineError) -> Bool { try machine.runHousekeeping() }
 
     func checkpoint() throws(StateMachineError) -> LogPosition {

@@ -100,6 +100,8 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
         }
     }
 
+    var isHousekeepingUrgent: Bool { machine.isHousekeepingUrgent }
+
     func runHousekeeping() throws(StateMachineError) -> Bool {
         let hasCompacted = try machine.runHousekeeping()
         if hasCompacted { ledger.count(.compactions) }

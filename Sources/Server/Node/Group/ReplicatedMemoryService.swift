@@ -50,13 +50,16 @@ final class ReplicatedMemoryService: MemoryService {
         var envelope = envelope
         // The caller's name is unused below this feature level, and omitting it lets older members decode the entry.
         if store.featureLevel() < FeatureLevel.changeStream { envelope.caller = nil }
+        if case .forget = envelope.command, let step = envelope.options?.step {
+            envelope.options?.step?.bytesMax = reserve.forgetStepBytes(atMost: step.bytesMax)
+        }
         // Check that the command decodes before proposing it: an undecodable entry would stop every node.
         let command = CommandCodec.encode(envelope)
         do throws(CodecError) { _ = try CommandCodec.decode(command) } catch { throw .invalid(reason: "\(error)") }
         // Members of earlier feature levels cannot read a command above the ordinary limit.
         let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
         guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
-        let cost = try reserve.admit(envelope.command.spaceUse, commandBytes: command.count)
+        let cost = try reserve.admit(envelope, commandBytes: command.count)
         defer { reserve.release(cost) }
         // A second more for each MiB lets a large write cross a slow link. A retry would have to cross it again.
         let extraSeconds = command.count > NodeOptions.ordinaryCommandBytesMax ? command.count >> 20 : 0
@@ -104,9 +107,10 @@ final class ReplicatedMemoryService: MemoryService {
         return
             """
             the leader's disk, or too many of the other nodes' disks, are nearly full: new writes are refused until \
-            space is freed
+            space is freed\(here). Removals are refused too. If this lasts, enlarge the volumes that \
+            `mneme cluster status` shows as low, or stop all nodes and restore the leader's directory onto a larger \
+            disk with `mneme restore --from DIR --data-dir NEW`
             """
-                + here
     }
 
     /// Explains why a read timed out. A full disk can be the cause: a read waits for entries, and a node that is low on

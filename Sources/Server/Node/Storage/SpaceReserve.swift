@@ -15,12 +15,15 @@ final class SpaceReserve: Sendable {
         var creditBytes = 0
         var creditEnd = ContinuousClock.now
         var isLow = false
+        /// The space that a forget needs, if one has begun below half the low watermark during this shortage.
+        var forgetNeedsBytes: Int?
     }
 
     private static let advice = """
         Removals still work, and `mneme doctor` shows what takes the space. Drop history with \
-        `mneme retention --history 0s`, memories with `mneme forget --namespace NAME` and then \
-        `mneme archive purge --namespace NAME`, or records with `mneme records erase NAME --no-wait`
+        `mneme retention --history 0s` (none is kept until you set the time back), memories with \
+        `mneme forget --namespace NAME` and then `mneme archive purge --namespace NAME` (repeat both if the first \
+        stops), or records with `mneme records erase NAME --no-wait`
         """
 
     private let budget: StorageBudget
@@ -46,13 +49,19 @@ final class SpaceReserve: Sendable {
         return Int(store.availableBytes ?? .max) - secondSegment
     }
 
+    /// Returns the largest step of a forget that fits.
+    func forgetStepBytes(atMost bytes: Int) -> Int {
+        availableBytes < budget.lowMarkBytes / 2 ? min(bytes, max(1, budget.lowMarkBytes / 16)) : bytes
+    }
+
     /// Admits a command or throws.
     /// - Returns: its cost, to be passed to `release` when the write has ended.
-    func admit(_ use: SpaceUse, commandBytes: Int) throws(ServiceError) -> Int {
-        switch use {
+    func admit(_ envelope: CommandEnvelope, commandBytes: Int) throws(ServiceError) -> Int {
+        switch envelope.command.spaceUse {
         case .frees: return 0
         case .prepares:
-            let (available, needed) = (availableBytes, budget.lowMarkBytes / 2)
+            let available = availableBytes
+            let needed = neededBytes(toPrepare: envelope, available: available)
             guard available < needed else { return 0 }
             throw .overloaded(
                 reason: """
@@ -71,6 +80,20 @@ final class SpaceReserve: Sendable {
 
     func release(_ cost: Int) { state.withLock { $0.pendingBytes -= cost } }
 
+    /// A disk can be below half the low watermark with nothing to purge, for example if an earlier release filled it.
+    /// A forget then gets a small allowance, once, which each purge earns back.
+    private func neededBytes(toPrepare envelope: CommandEnvelope, available: Int) -> Int {
+        let mark = budget.lowMarkBytes
+        guard case .forget = envelope.command else { return mark / 2 }
+        return state.withLock { state in
+            if state.forgetNeedsBytes == nil, available < mark / 2, envelope.options?.step?.cursor == nil {
+                // With less, the log might not resume after a pause, and would refuse the purge too.
+                state.forgetNeedsBytes = max(available - mark / 16, mark / 8 * 3)
+            }
+            return state.forgetNeedsBytes ?? mark / 2
+        }
+    }
+
     /// - Returns: the shortage, if the write does not fit.
     private func take(_ cost: Int, from state: inout State) -> DiskSpace? {
         if state.creditBytes < cost || ContinuousClock.now >= state.creditEnd {
@@ -86,6 +109,7 @@ final class SpaceReserve: Sendable {
             state.creditEnd = .now + .milliseconds(100)
             guard available >= needed else { return Self.space(available, needed: needed) }
         }
+        state.forgetNeedsBytes = nil
         state.creditBytes -= cost
         state.pendingBytes += cost
         return nil
