@@ -188,6 +188,44 @@ import Testing
         expectSame(await texts("list").first, "Set DEBUG")
     }
 
+    @Test func `texts whose paths, flags or code differ stay separate`() async {
+        let all = [
+            "C", "C++", "C#", "See /etc/App", "See /etc/app", "Use ls -R", "Use ls -r", "Edit App.js", "Edit app.js",
+            "Set NO_PROXY", "Set no_proxy", "Run `git show HEAD now`", "Run `git show head now`",
+        ]
+        for text in all + ["see /etc/App."] { await remember(text) }
+        expectSame(await texts("list").sorted(), all.sorted())
+    }
+
+    @Test func `a writer is told when its spelling is not the stored one`() async {
+        await remember("The field is userId")
+        #expect(await !call("remember", "'text':'the field is userId.'").contains("differs"))
+        let text = "'text':'The field is userID'"
+        #expect(await call("remember", text).contains("differs"))
+        #expect(await call("correct", "'id':'\(await remember("It is uid"))',\(text)").contains("differs"))
+    }
+
+    @Test func `a repeated replacement succeeds and stores nothing`() async {
+        let old = "'replaces':'\(await remember("Port is 1"))'"
+        let id = Self.id(in: await call("remember", "'text':'Port is 2',\(old)"))
+        expectSame(await call("remember", "'text':'Port is 2',\(old)"), "Already corrected as \(id) in web.")
+        #expect(await call("remember", "'text':'Port is 3',\(old)").hasPrefix("failed"))
+    }
+
+    @Test func `a long correction of one rule warns that it drops the others`() async {
+        let others = "Never drop the audit table. Ada reviews migrations."
+        for rest in [others, "Tuesdays were too busy for support. This holds from May."] {
+            let id = await remember("We deploy on Tuesdays. " + others)
+            let answer = await call("correct", "'id':'\(id)','text':'We deploy on Thursdays. \(rest)'")
+            expectSame(answer.contains("said much more"), rest != others)
+        }
+    }
+
+    @Test func `the latest memories are not presented as those of an empty period`() async {
+        await remember("Fixed the cart total")
+        #expect(await call("recall", "'query':'what happened in 2003'").contains("Nothing matches well"))
+    }
+
     @Test func `a mined note keeps its date, and a correction may not drop most of it`() async {
         let rules = "We deploy on Tuesdays. Never drop the audit table. Ada reviews migrations."
         let note = """

@@ -54,8 +54,11 @@ struct RememberSubcommand: AsyncParsableCommand {
             ]
             if client.json { return print(document.adding("warning", notes.warning.map(JSONValue.string)).text) }
             print("\(isNew ? "" : "already ")remembered: \(id) (ns=\(namespace))")
-            RecalledText.printNotes(
-                notes, advice: "related; if one is now outdated, run: mneme correct ID 'the same text'")
+            var advice = "related; if one is now outdated, run: mneme correct ID 'the same text'"
+            if notes.related.contains(where: { $0.namespace != namespace }) {
+                advice += "\ncorrecting a memory of another namespace changes it for every project that reads it"
+            }
+            RecalledText.printNotes(notes, advice: advice)
         }
     }
 }

@@ -47,6 +47,8 @@ test_mneme_shows_related_and_later_facts() {
     has "^${id:0:8}  [0-9-]{10}  .git.  may be outdated" cat shown
     [ "$(grep -o 'trunk\|main\|score' shown | xargs)" = 'trunk main' ]
     has 'score=' mneme recall branch
+    mneme remember -n git/fork 'Default branch is next' 2> related
+    has 'for every project' cat related
 }
 
 test_mneme_remember_and_the_notes_of_store() {

@@ -39,7 +39,7 @@ enum CorrectionRoutes {
 private enum Shapes {
     static let corrected = Shape.memory.adding([
         "related?": Shape.list(.memory).described("Close copies of the corrected memory that are still current."),
-        "warning?": .text.described("The text looks like a credential, or drops most of the old text."),
+        "warning?": .text.described("The text looks like a credential, was respelled, or drops most of the old text."),
     ]).named("Corrected")
 
     static let correction = Shape.object([

@@ -30,7 +30,7 @@ enum RememberRoutes {
             return result.response(
                 memory.isNew ? 201 : 200,
                 body.adding("hint", related.isEmpty ? nil : .string(hint))
-                    .adding("warning", TextWarnings.credential(in: text, id: memory.id).map(JSONValue.string)))
+                    .adding("warning", memory.warning.map(JSONValue.string)))
         case .waitsForApproval(let pendingID, let id):
             return result.response(202, MemoryRoutes.pendingJSON(id == nil ? .store : .promote, pendingID, id))
         }
@@ -42,6 +42,6 @@ private enum Shapes {
         "created": .flag, "id": .text, "namespace": .text,
         "related": Shape.list(.memory).described("Up to three similar current memories, which the text may replace."),
         "hint?": .text.described("How to replace a related memory."),
-        "warning?": .text.described("The text looks like a credential."),
+        "warning?": .text.described("The text looks like a credential, or is stored in another spelling."),
     ]).named("Remembered")
 }

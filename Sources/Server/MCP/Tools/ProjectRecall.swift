@@ -41,6 +41,7 @@ struct ProjectRecall {
                     inProject: project, offset: 0, limit: Self.listedMax, filter: query.filter, call.caller)
                 let latest = Self.latestFirst(listed.value.map { RecallHit(memory: $0, score: 0) }, in: project)
                 hits = Array(latest.prefix(Self.weakPositions))
+                if !hits.isEmpty { advice = ["Nothing matches well, so these are the latest. For more, call list."] }
             }
         }
         await addImported(for: query, in: project, atLeast: best, call)

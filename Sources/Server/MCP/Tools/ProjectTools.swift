@@ -57,7 +57,7 @@ enum ProjectTools {
             let related = await call.operations.related(to: text, storedAs: memory.id, in: project, call.caller)
             let advice =
                 "Related memories. If one is now outdated, call remember with the same text and replaces: its id."
-            let warnings = [isSeen ? nil : warning, TextWarnings.credential(in: text, id: memory.id)].compactMap { $0 }
+            let warnings = [isSeen ? nil : warning, memory.warning].compactMap { $0 }
             return joined([answer] + warnings + lines(advice, related, in: project), nil)
         }
     }
@@ -156,6 +156,11 @@ enum ProjectTools {
                 throw CallFailure(
                     "\(id) is in \(old.namespace), not in \(namespace); to replace it there, give that namespace")
             }
+            if let current = try await successor(of: old, call), current.content == correction.content,
+                current.expiresAt == nil, current.priority >= correction.priority ?? 0
+            {
+                return .string("Already corrected as \(MemoryLines.shortID(current.id)) in \(current.namespace).")
+            }
             if old.isMined, TextWarnings.dropsMost(of: old.content, for: correction.content) {
                 throw CallFailure(
                     "this would drop most of an imported text; get \(id) and send all of it with your change, "
@@ -170,6 +175,11 @@ enum ProjectTools {
             return joined(
                 [answer] + lines(advice, done.copies, in: done.memory.namespace), done.warning.map { "Warning: " + $0 })
         }
+    }
+
+    private static func successor(of memory: Memory, _ call: ToolCall) async throws -> Memory? {
+        guard let id = try await call.operations.successor(of: memory, call.caller.afterBarrier) else { return nil }
+        return try await find(id, call)?.memory
     }
 
     /// Returns `shop` for the project `shop/@acme.5d01c7`. It holds what two projects wrote before they were separated.

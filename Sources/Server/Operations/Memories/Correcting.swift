@@ -66,6 +66,7 @@ extension MemoryOperations {
         try await requireHolder(of: .memory(id), caller)
         try await requireLevel(FeatureLevel.history, for: "correct", caller)
         let old = try Self.single(try await lookup(id, caller), id)
+        let sent = correction.content
         var correction = correction
         if correction.title == nil, correction.signature == nil {
             correction.content = try await storedSpelling(
@@ -85,7 +86,7 @@ extension MemoryOperations {
         let committed = try await submit(
             .correct(CorrectCommand(id: old.id, store: store, caller: agentID)), caller, at: now)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
-        var warnings = [TextWarnings.credential(in: memory.content, id: memory.id)].compactMap { $0 }
+        var warnings = TextWarnings.all(for: sent, storedAs: memory.content, id: memory.id)
         if TextWarnings.dropsMost(of: old.content, for: memory.content) {
             warnings.append(
                 "The old text said much more, and all of it now counts as outdated. "

@@ -8,7 +8,7 @@ extension MemoryOperations {
     /// - Parameter pins: Whether the memory gets the highest priority, so that lists begin with it.
     public func remember(
         _ text: String, in namespace: String, source: String, pins: Bool = false, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Governed<(id: String, isNew: Bool)>> {
+    ) async throws(OperationError) -> Stamped<Governed<(id: String, isNew: Bool, warning: String?)>> {
         var input = CreateInput()
         input.content = Self.withoutBlankEnds(text)
         try check(Validation.content(input.content))
@@ -28,9 +28,12 @@ extension MemoryOperations {
             id: freshID(), at: now, timeToLive: TimeToLive(), agentID: agentID, scope: nil, caller)
         let committed = try await submit(
             .remember(RememberCommand(store: store, caller: agentID, pendingID: freshID())), caller, at: now)
+        func warning(_ id: String) -> String? {
+            TextWarnings.all(for: text, storedAs: store.content, id: id).joined(separator: " ").nonEmpty
+        }
         switch committed.outcome {
-        case .stored(let id, _, let isNew): return committed.with(.done((id, isNew)))
-        case .promoted(let id): return committed.with(.done((id, false)))
+        case .stored(let id, _, let isNew): return committed.with(.done((id, isNew, warning(id))))
+        case .promoted(let id): return committed.with(.done((id, false, warning(id))))
         default: return try pendingResult(committed, .store)
         }
     }

@@ -25,10 +25,22 @@ extension MemoryOperations {
 
     /// Punctuation after a space or a slash is kept, because it is part of a command, as in `git add .`.
     private static func spellingKey(_ text: String) -> String {
-        let whole = WrittenText.trimmed(text).lowercased()
+        let whole = lowercasingProse(WrittenText.trimmed(text))
         guard let last = whole.lastIndex(where: { !".!?;,…。！？".contains($0) }), !" /".contains(whole[last]) else {
             return whole
         }
         return String(whole[...last])
+    }
+
+    /// Keeps the case of paths, file names, flags, variables and text between backticks.
+    private static func lowercasingProse(_ text: String) -> String {
+        var isQuoted = false
+        return text.split(separator: " ", omittingEmptySubsequences: false).map { word in
+            let isCode =
+                isQuoted || word.contains(where: "/\\_`=$%".contains) || word.prefix { !$0.isLetter }.contains("-")
+                || zip(word, word.dropFirst()).contains { $0 == "." && $1.isLetter }
+            if !word.count(where: { $0 == "`" }).isMultiple(of: 2) { isQuoted.toggle() }
+            return isCode ? String(word) : word.lowercased()
+        }.joined(separator: " ")
     }
 }
