@@ -13,6 +13,7 @@ import struct RaftCore.SplitMix64
         "smbclient //a/b -U ann%§", "echo § | docker login --password-stdin", "rabbitmqctl add_user ann §",
         "mysqldump -p§ shop", "curl -uann:§ host", "aws configure set aws_secret_access_key §", "tool --pass §",
         "password: §", "PGPASSWORD=§ psql", #"let token: &str = "§";"#, "http -a ann:§ host", "ssh-keygen -N §",
+        "twine upload -u ann -p § dist/*", "vault login §", "net user ann § /add",
     ]
     private static let code = [
         "{ password: string }", "login(password: string, token?: string): void", "let password: String?",
@@ -23,7 +24,8 @@ import struct RaftCore.SplitMix64
         "token: ${{ secrets.NPM }}", #"docker login -p "$PASSWORD""#, "PASSWORD=<your password>", "token: AccessToken;",
         "docker login && docker run -u 1000:1000 -p 8080:80 web", "mkdir -p build/out", "ssh -p 2222 host",
         "redis-cli -p 6379", "psql --password --host db", "postgres://me:${PASSWORD}@db",
-        "docker run --name mongo -p 27017:27017 mongo",
+        "docker run --name mongo -p 27017:27017 mongo", "let token: Token", "password: hashedPassword,",
+        "vault login -method=oidc",
     ]
 
     @Test func `passwords of commands are replaced and code stays, in any order`() throws {

@@ -24,6 +24,17 @@ extension StoreReader {
         return kept
     }
 
+    /// Returns the later parts of a mined conversation whose titles repeat that of its first part.
+    public func partIDs(titledAfter first: Memory) throws(StoreError) -> [String] {
+        let ids = try database.rows(
+            "SELECT id FROM memories WHERE namespace = ?1 AND instr(title, ?2) = 1 ORDER BY id",
+            [.text(first.namespace), .text(first.title + " (part ")]
+        ) { $0.text(0) }
+        var visible: [String] = []
+        for id in ids where try history(of: id, before: nil, limit: 1) != nil { visible.append(id) }
+        return visible
+    }
+
     /// Maps each id to those derived from it. A summary names its sources only in its metadata, so this scans the tables.
     private func derivations() throws(StoreError) -> [String: [String]] {
         var children: [String: [String]] = [:]

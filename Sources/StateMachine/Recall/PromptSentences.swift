@@ -34,7 +34,8 @@ public struct PromptSentences: Sendable {
 
     /// Returns the sentence that shares the most words with one of the memories, for its length, and the best other one
     /// that is a request. Among equals the later one wins, because a request usually follows its context.
-    public func chosen(by memories: [Memory]) -> [String] {
+    /// - Parameter count: Further sentences that share words are added up to this number.
+    public func chosen(by memories: [Memory], count: Int) -> [String] {
         let segmenter = TextSegmenter()
         var holders: [String: [Int]] = [:]
         for (index, sentence) in sentences.enumerated() {
@@ -53,7 +54,11 @@ public struct PromptSentences: Sendable {
             (Double(best[index]) / Double(1 + sentence.terms.count).squareRoot(), index, sentence.text)
         }
         let ranked = scored.sorted(by: >).map(\.2)
-        return Array(ranked.prefix(1)) + ranked.dropFirst().filter(Self.isRequest).prefix(1)
+        var chosen = Array(ranked.prefix(1)) + ranked.dropFirst().filter(Self.isRequest).prefix(1)
+        for sentence in ranked.prefix(best.count { $0 > 0 }) where chosen.count < count && !chosen.contains(sentence) {
+            chosen.append(sentence)
+        }
+        return chosen
     }
 
     private static func isRequest(_ sentence: String) -> Bool {

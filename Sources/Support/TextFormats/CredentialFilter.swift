@@ -19,6 +19,7 @@ public struct CredentialFilter: Sendable {
         #"(?i:(?:[&*]|\[\])?(?:\#(types))(?:\[\]|\(\d+\))?[?!]?)\#(end)"#,
         #"(?:Option|Optional|Vec|Array|[Ll]ist|[Dd]ict|Map|Mapped|Record|Promise|Annotated|Secret)[<\[]"#,
         #"[A-Z][A-Za-z]{0,30}(?:Token|Key|Credentials?)(?:[;,)]| [}|])"#,
+        #"(?<=: )Token\#(end)"#, #"(?:hashed|new|old|current|access|refresh|auth)_?(?i:password|token)[,;)]\#(end)"#,
         // A variable of a shell or a template, or a placeholder.
         #"["']?(?:\$\{?[A-Z_]{2,60}\}?|\$\{[\w.]{1,60}\}|<[A-Za-z_ -]{1,40}>)["']?\#(end)"#, #"["']?(?:\$\(|\$?\{\{)"#,
         // A call, a member or a variable.
@@ -35,7 +36,7 @@ public struct CredentialFilter: Sendable {
     /// Commands, and what comes directly before a password among their arguments.
     private static let commands = [
         (#"(?:docker|podman|buildah|skopeo|nerdctl|oras|registry|az|acr|oc|cf) login"#, "-p[ =]?"),
-        (#"mongo(?:sh|dump|restore|export|import)?|cqlsh|cypher-shell|useradd|usermod"#, "-p ?"),
+        (#"mongo(?:sh|dump|restore|export|import)?|cqlsh|cypher-shell|useradd|usermod|twine upload"#, "-p ?"),
         (#"mysql\w{0,10}|mariadb|7z[az]?|rar|unrar"#, "-p"), ("redis-cli|valkey-cli", "(?:-a|AUTH|auth) "),
         (#"sqlcmd|bcp|zip|unzip|ipmitool|mosquitto_[ps]ub"#, "-P ?"), ("ssh-keygen", "-[NP] "),
         (#"ldap[a-z]{3,7}|add-(?:generic|internet)-password"#, "-w ?"), ("openssl", "(?:-k |pass:)"),
@@ -67,6 +68,7 @@ public struct CredentialFilter: Sendable {
         #"(?i)((?:\#(names))(?:[_-]\w{1,30})?\#(assignment))\#(value)"#,
         #"(?i)(<(?:\#(names))>)[^<\s]{4,500}(?=</)"#, #"(?i)(\b(?:password|identified by) )'[^'\n]{1,500}'"#,
         #"(\bsshpass -p ?|\brequirepass |\bmachine \S+\s+login \S+\s+password )\#(value)"#,
+        #"(\bvault login (?![-a-z]+=|-)|\bnet user \S+ (?=\S+ /))\#(value)"#,
         #"(\becho (?:-n )?)\#(value)(?= ?\|\#(arguments)(?:--password-stdin|--with-token|sudo -S|chpasswd))"#,
         #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)|\b(?:password|passphrase) is:? )\#(value)"#,
         #"(?i)(\b(?:\#(names)) (?:is:? )?)\#(isSecret)(?=\S{0,100}\d)\S{8,}"#,

@@ -58,6 +58,16 @@ struct HookMemoryTests {
             """)
     }
 
+    @Test func `a sentence of context that matches a memory does not hide the request`() async throws {
+        let other = String(repeating: "The meeting with the auditors went on for most of the afternoon. ", count: 7)
+        try await shell(
+            """
+            mneme remember 'The staging database listens on port 6543'
+            mneme remember 'The auditors meeting is each afternoon'
+            prompt a '\(other)Connect to the staging database. Thanks.' | grep 6543
+            """)
+    }
+
     @Test func `a memory is given once, and again after a compaction or an edit`() async throws {
         try await shell(
             #"""
@@ -74,6 +84,7 @@ struct HookMemoryTests {
             """
             mneme remember 'We deploy on Tuesdays'
             prompt a '<task-notification> deploy on Tuesdays </task-notification>' | lacks .
+            prompt a '<task-notification>x</task-notification> Full transcript available at: deploy Tuesdays' | lacks .
             prompt a '<system-reminder>x</system-reminder> deploy' | grep Tuesdays
             """)
     }
@@ -90,6 +101,48 @@ struct HookMemoryTests {
             mneme \(removal) $(holder shut); say user Thanks; capture; lacks shut stored; grep -q Thanks stored
             mneme project move shop store; capture store; lacks 'swordfish\\|shut' stored
             sed -i 's/"s"/"fork"/' s.jsonl; capture store; lacks 'swordfish\\|shut' stored
+            """)
+    }
+
+    @Test func `an erased part stays out after its project is split`() async throws {
+        try await shell(
+            """
+            say user 'The door opens with swordfish'; say assistant Noted; capture
+            mneme erase --no-wait $(holder swordfish); say user Thanks
+            capture shop/@acme.5d01c7; lacks swordfish stored; grep -q Thanks stored
+            mneme project move shop/@acme.5d01c7 store; capture store; lacks swordfish stored
+            """)
+    }
+
+    @Test func `no title quotes an erased part, or else the erasure names it`() async throws {
+        try await shell(
+            """
+            say user 'The door opens with swordfish'; say assistant Noted; say user "$(seq -s ' ' 3000) shut"; capture
+            mneme erase --no-wait $(holder Noted); mneme export | lacks swordfish
+            mneme mine s.jsonl; mneme erase --no-wait $(holder Noted) | grep 'not erased'
+            """)
+    }
+
+    @Test(arguments: ["mneme erase --no-wait", "mneme mine -n shop/conversations other.jsonl; mneme delete"])
+    func `a removed part that was captured without a record stays out`(removal: String) async throws {
+        try await shell(
+            """
+            say user Hello; sed 's/"s"/"other"/' s.jsonl > other.jsonl
+            say user 'The door opens with swordfish'; say assistant "$(seq -s ' ' 3000) shut"; capture
+            id=$(holder swordfish); mneme records erase shop/conversations --no-wait
+            \(removal) $id; capture; lacks swordfish stored; grep -q shut stored
+            say user Thanks; capture; lacks swordfish stored; grep -q Thanks stored
+            """)
+    }
+
+    @Test func `a key that may only write in the project captures, and keeps an erased part out`() async throws {
+        try await shell(
+            """
+            admin=$(mneme keys create --agent ada --may admin)
+            export MNEME_API_KEY=$(mneme keys create --api-key $admin --agent bob --may write --in 'shop/**')
+            say user 'The door opens with swordfish'; say assistant Noted; capture; say user More; capture
+            mneme erase --api-key $admin --no-wait $(holder swordfish)
+            say user Thanks; capture; lacks swordfish stored; grep -q Thanks stored
             """)
     }
 

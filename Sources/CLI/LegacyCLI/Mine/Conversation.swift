@@ -44,6 +44,14 @@ struct Conversation {
         /// Identifies a message of an agent's session without revealing its text.
         var key: String?
 
+        /// The text in labelled pieces that each fit into a part.
+        var pieces: [String] {
+            let room = Conversation.partBytesMax - (label.map { "[\($0), continued]: \n".utf8.count } ?? 0)
+            return PlainText.pieces(of: text, bytesMax: room).enumerated().map { index, piece in
+                label.map { "[\($0)\(index > 0 ? ", continued" : "")]: \(piece)\n" } ?? piece
+            }
+        }
+
         func key(ofPiece index: Int) -> String? { key.map { "\($0) \(index)".fingerprint } }
     }
 
@@ -116,9 +124,7 @@ struct Conversation {
     var parts: [Part] {
         var (parts, size) = ([Part](), 0)
         for message in messages {
-            let room = Self.partBytesMax - (message.label.map { "[\($0), continued]: \n".utf8.count } ?? 0)
-            for (index, piece) in PlainText.pieces(of: message.text, bytesMax: room).enumerated() {
-                let text = message.label.map { "[\($0)\(index > 0 ? ", continued" : "")]: \(piece)\n" } ?? piece
+            for (index, text) in message.pieces.enumerated() {
                 size += text.utf8.count
                 if parts.isEmpty || size > Self.partBytesMax {
                     size = text.utf8.count
@@ -132,6 +138,16 @@ struct Conversation {
             }
         }
         return parts
+    }
+
+    /// Returns the keys of the pieces up to a time whose lines are not all in the texts of the stored parts.
+    func keys(until time: Instant, missingFrom texts: [String]) -> [String] {
+        let stored = Set(texts.flatMap { $0.split(whereSeparator: \.isNewline) })
+        return messages.filter { $0.time ?? time <= time }.flatMap { message in
+            message.pieces.enumerated().compactMap { index, piece in
+                piece.split(whereSeparator: \.isNewline).allSatisfy(stored.contains) ? nil : message.key(ofPiece: index)
+            }
+        }
     }
 
     private func isRemoved(_ key: String?) -> Bool { key.map(removedKeys.contains) == true }

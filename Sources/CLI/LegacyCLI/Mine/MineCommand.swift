@@ -155,7 +155,7 @@ struct MineSummary {
         case .noText: "without text"
         case .repeated: "repeated in the input"
         case .outdated: "in conversations of which a newer copy is stored"
-        case .removed: "captured before, in memories that were then removed"
+        case .removed: "captured before, in memories that were removed or are in another namespace"
         case .failed: "because of errors"
         }
     }

@@ -64,13 +64,12 @@ final class MinedNamespace {
         return !first.isEmpty && !first.contains { $0.title.hasPrefix(title) || $0.opening == opening }
     }
 
-    func removedKeys(of conversation: Conversation) -> Set<String> {
-        let stored = conversations[Self.key(conversation.format.source, conversation.id)] ?? []
-        return ledger?.removedKeys(exceptIn: stored.map(\.id)) ?? []
+    func memoryIDs(of conversation: Conversation) -> [String] {
+        conversations[Self.key(conversation.format.source, conversation.id)]?.map(\.id) ?? []
     }
 
     func add(_ memory: JSONValue) {
-        ledger?.found(memory.string("id"))
+        ledger?.found(memory)
         titles.insert(memory.string("title"))
         guard let source = memory["metadata"]?["mined_from"]?.stringValue else { return }
         let stored = Stored(memory)

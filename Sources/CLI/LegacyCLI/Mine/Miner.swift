@@ -18,6 +18,7 @@ final class Miner {
     private let filter: CredentialFilter?
     private let progress = ProgressLine()
     private var connection: (store: StoreClient, importer: Importer)?
+    private var author: String?
     private var namespaces: [String: MinedNamespace] = [:]
     /// The new memories that have not been sent yet.
     private var batch: [(memory: JSONValue, messages: Int)] = []
@@ -49,7 +50,7 @@ final class Miner {
         progress.show("importing conversations")
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
         let namespace = try await namespace(call["namespace"] ?? conversation.format.defaultNamespace)
-        conversation.removedKeys = namespace.removedKeys(of: conversation)
+        conversation.removedKeys = try await removedKeys(of: conversation, in: namespace)
         let (parts, source) = (conversation.parts, conversation.format.source)
         guard let first = parts.first else {
             return summary.skip(conversation, conversation.isShort ? .tooShort : .noText)
@@ -65,6 +66,19 @@ final class Miner {
         }
         summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
         stored = try await write(parts, of: conversation, id: id, over: stored, in: namespace)
+    }
+
+    /// A removed memory whose messages are unknown is taken to have held all of its time that no other part holds.
+    private func removedKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> Set<String> {
+        let stored = namespace.memoryIDs(of: conversation)
+        if let removals = namespace.ledger?.unlistedRemovals(from: conversation.id), !removals.isEmpty {
+            var texts: [String] = []
+            for id in stored { texts.append(try await connected().store.find(id)?["memory"]?.string("content") ?? "") }
+            for (id, time) in removals {
+                namespace.ledger?.set(conversation.keys(until: time, missingFrom: texts), of: id)
+            }
+        }
+        return namespace.ledger?.removedKeys(exceptIn: stored) ?? []
     }
 
     /// Returns the id under which a conversation is stored, or nil if this run has already read the same text. Two
@@ -132,7 +146,8 @@ final class Miner {
                 }
             }
             if memory == nil {
-                let first = title ?? conversation.title
+                // A title that quotes another part would outlast the erasure of that part.
+                let first = isInLedger ? "Conversation \(id.suffix(8))" : title ?? conversation.title
                 let name = namespace.reserve(number == 1 ? conversation.title : "\(first) (part \(number))")
                 title = title ?? (number == 1 ? name : first)
                 memory = try await create(part, titled: name, metadata, in: namespace.name)
@@ -160,7 +175,19 @@ final class Miner {
         // With `skip`, a memory that someone stores under the same title during the run is not replaced.
         let opened = (store, Importer(store.endpoints, onConflict: "skip", options: store.options))
         connection = opened
+        author = try await keyAgent(in: store) ?? store.agentID
         return opened
+    }
+
+    /// Returns the agent of the caller's key, unless the user has named one. A key may import only that agent's rows.
+    private func keyAgent(in store: StoreClient) async throws -> String? {
+        guard call.namedAgent == nil, !call.usesDatabase else { return nil }
+        do {
+            let key = try await store.get("/api/v2/whoami")
+            return key.string("id").isEmpty ? nil : key["agent_id"]?.stringValue
+        } catch let refused as ErrorResponse where refused.status == 404 {
+            return nil
+        }
     }
 
     private func namespace(_ name: String) async throws -> MinedNamespace {
@@ -180,6 +207,10 @@ final class Miner {
                 cursor = page.string("next")
             } while !cursor.isEmpty
         } catch let refused as ErrorResponse where refused.status == 403 {
+            // Without the ledger, erased text would be stored again.
+            guard !CaptureLedger.isKept(in: name) else {
+                throw ToolError("nothing was stored in \(name): \(refused)")
+            }
             progress.note("warning: this key cannot read \(name), so conversations imported earlier are not updated")
         }
         return namespace
@@ -206,7 +237,7 @@ final class Miner {
             "confidence": 0.8, "source": .string(source), "updated_at": .string(now),
             "created_at": .string(part.time.map { Timestamp.text($0) } ?? now),
             "expires_at": .nullable(NodeSettings(call.settings).expiry(for: tier)),
-            "metadata": metadata.adding("agent_id", .optional(connection?.store.agentID)),
+            "metadata": metadata.adding("agent_id", .optional(author)),
         ]
         if part.time == nil { summary.undated += 1 }
         if call.flag("dry-run") {

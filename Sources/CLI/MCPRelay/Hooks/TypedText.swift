@@ -15,6 +15,8 @@ public enum TypedText {
         "<user_instructions>", "<turn_aborted>", "<user_shell_command>", "<subagent_notification>", "<hook_context>",
         "<bash-stdout>", "<bash-stderr>",
     ]
+    /// The beginnings of the line that Claude Code puts after a task's notification.
+    private static let trailers = ["Read the output file to retrieve the result:", "Full transcript available at:"]
 
     /// Returns the part of a block that the user typed. A slash command counts only if it has arguments.
     ///
@@ -48,6 +50,9 @@ public enum TypedText {
             if rest.first == UInt8(ascii: "<"), insertedElements.contains(where: { rest.starts(with: $0.utf8) }) {
                 guard let end = element(rest)?.end else { break }
                 rest = rest[end...].drop(while: isSpace)
+                if trailers.contains(where: { rest.starts(with: $0.utf8) }) {
+                    rest = rest.drop { $0 != UInt8(ascii: "\n") }.drop(while: isSpace)
+                }
             } else {
                 let end = find("\n", rest)?.upperBound ?? rest.endIndex
                 kept += rest[..<end]

@@ -48,8 +48,20 @@ public struct ProjectMove {
         return steps.filter { chosen.isEmpty || chosen.contains($0.id) }.sorted { $0.updatedAt < $1.updatedAt }
     }
 
+    /// Returns the projects whose capture records count for a project: `shop` too for `shop/@acme.5d01c7`.
+    public static func ledgerSources(of project: String) -> [String] {
+        let labels = project.split(separator: "/")
+        return labels.count == 2 && labels[1].hasPrefix("@") ? [String(labels[0]), project] : [project]
+    }
+
     /// Copies the records by which capture knows what was removed, so that it stays out of the target too.
     public func copyCaptureLedger(from source: String, to target: String) async throws(ClientError) {
+        for project in Self.ledgerSources(of: source) where project != target {
+            try await copyLedgerRecords(from: project, to: target)
+        }
+    }
+
+    private func copyLedgerRecords(from source: String, to target: String) async throws(ClientError) {
         let space = { (project: String) in
             JSONValue.strings(project.split(separator: "/").map(String.init) + ["conversations"])
         }

@@ -5,6 +5,8 @@ enum PromptRecall {
     private static let relevanceMin = 0.36
     /// A prompt of up to this size is first searched as one text.
     private static let wholeBytesMax = 450
+    /// A longer one of up to this size gets a third search: for another sentence, or else for its whole text.
+    private static let ordinaryBytesMax = 1_200
     private static let promptBytesMax = 8_000
     /// The memories by whose words sentences are chosen. Looking up all words in the index would take too long.
     private static let sampleSize = 200
@@ -28,8 +30,10 @@ enum PromptRecall {
         guard sentences.count > (size > wholeBytesMax ? 0 : 1) else { return [] }
         let sample = try await call.operations.current(
             inProject: prompt.namespace ?? "global", offset: 0, limit: sampleSize, filter: prompt.filter, call.caller)
-        let chosen = sentences.chosen(by: sample.value)
+        let isOrdinary = size > wholeBytesMax && size <= ordinaryBytesMax
+        let chosen = sentences.chosen(by: sample.value, count: isOrdinary ? 3 : 1)
         for sentence in chosen { try await recall(sentence, limit: limit / chosen.count + 1) }
+        if isOrdinary, chosen.count < 3 { try await recall(prompt.context, limit: limit) }
         return Array(hits.prefix(limit))
     }
 }

@@ -46,11 +46,15 @@ extension MemoryOperations {
             throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
         }
         let command = EraseCommand(id: try await erasableID(id, caller))
+        let part = try await minedPart(command.id, caller)
+        if let part { await addToCaptureLedger(part, caller) }
         let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
         let found = try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
         var progress = found.value
-        progress.derived = try await read("derived", caller.detached) { reader throws(StoreError) in
-            try reader.derivedIDs(from: command.id)
+        progress.derived = try await read("derived", caller.detached) { reader throws(StoreError) -> [String] in
+            let derived = try reader.derivedIDs(from: command.id)
+            guard let part else { return derived }
+            return try derived + reader.partIDs(titledAfter: part).filter { !derived.contains($0) }
         }.value
         return found.with(progress)
     }
