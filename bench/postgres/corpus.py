@@ -22,7 +22,10 @@ CONTENT_WORDS = 36
 SYLLABLES = [consonant + vowel for consonant in "bdfgklmnprtvz" for vowel in "aiou"]
 # Words 2n and 2n + 1 have the same meaning. No English suffix rule changes any of them.
 WORDS = random.Random(0).sample(["".join(parts) for parts in itertools.product(SYLLABLES, repeat=3)], 2 * MEANINGS)
-NUMBERS = {word: number for number, word in enumerate(WORDS)}
+# A second spelling of each word, which ends in two consonants and so takes the regular English endings unchanged.
+STEMS = ["".join(parts) for parts in itertools.product(SYLLABLES, SYLLABLES, "ft lk mp nd rk rn sk".split())]
+FORMS = [[stem + ending for ending in ("", "s", "ed", "ing")] for stem in random.Random(0).sample(STEMS, len(WORDS))]
+NUMBERS = {form: number for number, word in enumerate(WORDS) for form in (word, *FORMS[number])}
 # Zipf's law, without the ten most frequent ranks, which in a real language are stop words.
 FREQUENCIES = list(itertools.accumulate(1 / (rank + 10) for rank in range(MEANINGS)))
 
@@ -40,6 +43,11 @@ def question(chance: random.Random, answer: str) -> str:
     """Returns four words of `answer`, each replaced by its synonym half of the time, and two unrelated words."""
     words = [WORDS[NUMBERS[word] ^ chance.getrandbits(1)] for word in chance.sample(answer.split(), 4)]
     return " ".join(words + random_words(chance, 2))
+
+
+def inflected(chance: random.Random, text: str) -> str:
+    """Replaces each word by one of its forms, which all have the same vector."""
+    return " ".join(chance.choice(FORMS[NUMBERS[word]]) for word in text.split())
 
 
 class Model:

@@ -204,8 +204,7 @@ def scale(directory: Path, options: argparse.Namespace) -> None:
     print_head(f"{few} texts", f"{more} texts")
     for name, mode in (("query by words", "keyword"), ("query by words and meaning", "hybrid")):
         if mode == "hybrid" and subprocess.call([os.environ["MNEME"], "model", "fetch", "all-MiniLM-L6-v2"], stdout=2):
-            print(f"\nThe {name} was not measured: the embedding model cannot be fetched.")
-            return
+            sys.exit(f"The {name} was not measured: the embedding model cannot be fetched.")
         with node(directory, has_model=mode == "hybrid") as url:
             print_row(name, alternate([query_among(url, count, mode) for count in (few, more)], options))
 

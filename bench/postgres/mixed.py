@@ -1,4 +1,4 @@
-"""Runs what agents do against three Mneme nodes and against PostgreSQL with pgvector, and prints Markdown.
+"""Runs what agents do against Mneme and against PostgreSQL with pgvector, and prints Markdown.
 
 Each client works in a random namespace, and sends hybrid recalls and stores. Both systems get every vector from the
 endpoint in corpus.py: Mneme calls it itself, and the client calls it for PostgreSQL.
@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -27,45 +27,15 @@ from typing import Any, Protocol
 import asyncpg  # type: ignore[import-not-found, import-untyped, unused-ignore]
 import corpus
 import numpy  # type: ignore[import-not-found, unused-ignore]
+import rows
 import uvloop  # type: ignore[import-not-found, unused-ignore]
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Tests/Integration"))
-from processes import free_port  # noqa: E402
+from processes import MNEME, Cluster, Node, Sandbox, free_port, request  # noqa: E402
 
 BENCH = Path(__file__).resolve().parent.parent
-RECALL_SHARE = 0.8
 BATCH = 500
-
-# Without HNSW, because a namespace is small enough to scan, and that index would cost every store several ms.
-SCHEMA = f"""
-CREATE EXTENSION vector;
-DROP INDEX memories_text;
-ALTER TABLE memories ADD embedding halfvec({corpus.DIMENSIONS}),
-    ADD words tsvector GENERATED ALWAYS AS (to_tsvector('english', title || ' ' || content)) STORED;
-CREATE INDEX ON memories USING gin (words);
-"""
-STORE = """
-INSERT INTO memories (namespace, title, content, embedding) VALUES ($1, $2, $3, $4)
-ON CONFLICT (namespace, title) DO UPDATE
-SET content = excluded.content, embedding = excluded.embedding, updated_at = now(), expires_at = excluded.expires_at
-RETURNING id
-"""
-# Reciprocal rank fusion of the best 30 by meaning and the best 30 by words, from one scan of the namespace.
-RECALL = """
-WITH question AS (SELECT to_tsquery('english', $3)), scored AS MATERIALIZED (
-    SELECT ctid AS place, embedding <#> $2 AS distance,
-        CASE WHEN words @@ (TABLE question) THEN ts_rank(words, (TABLE question)) END AS score
-    FROM memories WHERE namespace = $1 AND (expires_at IS NULL OR expires_at > now())
-), ranked AS (
-    (SELECT place, rank() OVER (ORDER BY distance) FROM scored ORDER BY distance LIMIT 30)
-    UNION ALL
-    (SELECT place, rank() OVER (ORDER BY score DESC) FROM scored WHERE score IS NOT NULL ORDER BY score DESC LIMIT 30)
-), best AS (
-    SELECT place, sum(1 / (60.0::float + rank)) AS score FROM ranked GROUP BY place ORDER BY score DESC LIMIT 10
-)
-SELECT id, namespace, title, content, tier, priority, tags, metadata, created_at, updated_at, expires_at, score
-FROM best JOIN memories ON ctid = place ORDER BY score DESC
-"""
+TOUCH_SECONDS = 0.1
 
 # A namespace, a title and a content.
 Memory = tuple[str, str, str]
@@ -77,11 +47,13 @@ class Connection:
     def __init__(self, streams: tuple[asyncio.StreamReader, asyncio.StreamWriter]) -> None:
         self.reader, self.writer = streams
 
-    async def post(self, path: str, value: object) -> Any:
+    async def post(self, path: str, value: object, key: str | None = None) -> Any:
         body = json.dumps(value).encode()
         head = (
             f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {len(body)}"
         )
+        if key:
+            head += f"\r\nX-API-Key: {key}"
         self.writer.write(head.encode() + b"\r\n\r\n" + body)
         response_head, response = await corpus.read_message(self.reader)
         if not response_head.startswith(b"HTTP/1.1 2"):
@@ -103,6 +75,7 @@ class Client(Protocol):
 @dataclass
 class MnemeClient:
     node: Connection
+    system: "Mneme"
 
     @staticmethod
     def body(memory: Memory) -> dict[str, str]:
@@ -114,11 +87,15 @@ class MnemeClient:
             sys.exit(f"mixed: Mneme refused a memory: {answer['errors'][0]}")
 
     async def store(self, memory: Memory) -> None:
-        await self.node.post("/api/v1/memories", self.body(memory))
+        await self.node.post("/api/v1/memories", self.body(memory), self.system.keys.get(memory[0]))
 
     async def recall(self, namespace: str, question: str) -> list[str]:
-        request = {"namespace": namespace, "context": question, "touch": False, "rerank": False}
-        answer = await self.node.post("/api/v1/recall", request)
+        query = {"namespace": namespace, "context": question, "touch": False, "rerank": False}
+        if self.system.row.is_wide:
+            del query["namespace"]
+        if self.system.row.has_defaults:
+            del query["touch"]
+        answer = await self.node.post("/api/v1/recall", query, self.system.keys.get(namespace))
         if answer["mode"] != "hybrid":
             sys.exit(f"mixed: a recall did not use the query's vector: {answer.get('hint')}")
         return [memory["title"] for memory in answer["memories"]]
@@ -131,29 +108,35 @@ class MnemeClient:
 class PostgresClient:
     database: Any
     embedder: Connection
+    system: "Postgres"
 
     async def embed(self, texts: list[str]) -> list[bytes]:
         """Returns the vectors in the binary format of `halfvec`."""
-        request = {"model": "bench", "input": texts, "encoding_format": "base64"}
-        data = (await self.embedder.post("/v1/embeddings", request))["data"]
+        body = {"model": "bench", "input": texts, "encoding_format": "base64"}
+        data = (await self.embedder.post("/v1/embeddings", body))["data"]
         vectors = (numpy.frombuffer(base64.b64decode(item["embedding"]), "<f4") for item in data)
         return [struct.pack(">hh", corpus.DIMENSIONS, 0) + vector.astype(">f2").tobytes() for vector in vectors]
 
     async def fill(self, memories: list[Memory]) -> None:
         vectors = await self.embed([f"{title} {content}" for _, title, content in memories])
-        rows = [(*memory, vector) for memory, vector in zip(memories, vectors)]
+        records = [(*memory, vector) for memory, vector in zip(memories, vectors)]
         columns = ["namespace", "title", "content", "embedding"]
-        await self.database.copy_records_to_table("memories", records=rows, columns=columns)
+        await self.database.copy_records_to_table("memories", records=records, columns=columns)
 
     async def store(self, memory: Memory) -> None:
         [vector] = await self.embed([f"{memory[1]} {memory[2]}"])
-        await self.database.fetchval(STORE, *memory, vector)
+        await self.database.fetchval(rows.STORE, *memory, vector)
 
     async def recall(self, namespace: str, question: str) -> list[str]:
         [vector] = await self.embed([question])
-        return [
-            row["title"] for row in await self.database.fetch(RECALL, namespace, vector, " | ".join(question.split()))
-        ]
+        words = " | ".join(question.split())
+        if self.system.row.is_wide:
+            found = await self.database.fetch(rows.WIDE_RECALL, vector, words)
+        else:
+            found = await self.database.fetch(rows.RECALL, namespace, vector, words)
+        if self.system.row.has_defaults:
+            self.system.touch([memory["id"] for memory in found])
+        return [memory["title"] for memory in found]
 
     async def close(self) -> None:
         self.embedder.writer.close()
@@ -161,57 +144,124 @@ class PostgresClient:
 
 
 class Mneme:
-    name = "Mneme"
+    def __init__(self, name: str, sandbox: Sandbox, row: rows.Row, embedder_port: int) -> None:
+        self.name, self.row = name, row
+        # An empty cache, so that the nodes load no built-in model.
+        models, flag = str(sandbox.home / "cache"), "--log-level=warning"
+        if row.servers == 1:
+            self.nodes = [Node(sandbox, flag, port=free_port(), models=models)]
+        else:
+            self.nodes = Cluster(sandbox, [[flag]] * row.servers, models).nodes
+        self.processes = [node.child.pid for node in self.nodes]
+        self.keys: dict[str, str] = {}
+        self.admin_headers: dict[str, str] = {}
+        endpoints = "--endpoints=" + ",".join(node.endpoint for node in self.nodes)
+        sandbox.run("load", "--op=fill-register", "--keys=3", "--clients=3", endpoints, attempts=30)
+        sandbox.run("model", "use", "bench", f"--endpoint=http://127.0.0.1:{embedder_port}/v1", endpoints)
 
-    def __init__(self, directory: Path, embedder_port: int) -> None:
-        endpoints = script("mneme/cluster", "endpoints")
-        self.ports = [int(endpoint.rpartition(":")[2]) for endpoint in endpoints.split(",")]
-        self.processes = [int(pid) for pid in (directory / "pids").read_text().split()]
-        choice = [
-            "model",
-            "use",
-            "bench",
-            f"--endpoint=http://127.0.0.1:{embedder_port}/v1",
-            f"--endpoints={endpoints}",
-        ]
-        subprocess.run([os.environ["MNEME"], *choice], stdout=sys.stderr, check=True)
+    def administer(self, node: Node, path: str, body: object = None) -> Any:
+        status, text = request(node.port, "POST" if body else "GET", f"/cluster/v1/{path}", body, self.admin_headers)
+        if status >= 300:
+            sys.exit(f"mixed: {path} failed: {text[:500]}")
+        return json.loads(text)
+
+    async def prepare(self, namespaces: set[str]) -> None:
+        def key(agent: str, role: str, pattern: str) -> str:
+            body = {"agent_id": agent, "grants": [{"in": pattern, "may": [role]}]}
+            return str(self.administer(self.nodes[0], "keys", body)["secret"])
+
+        if self.row.has_defaults:
+            self.admin_headers = {"X-API-Key": key("admin", "admin", "**")}
+            self.keys = {name: key(name.replace("/", ":"), "write", f"{name}/**") for name in sorted(namespaces)}
 
     async def connect(self, number: int) -> Client:
-        return MnemeClient(Connection(await asyncio.open_connection("127.0.0.1", self.ports[number % 3])))
+        port = self.nodes[number % len(self.nodes)].port
+        return MnemeClient(Connection(await asyncio.open_connection("127.0.0.1", port)), self)
 
     async def settle(self) -> None:
         """Waits until every memory has its vector on every node."""
-        for port in self.ports:
-            while self.pending_vectors(port):
+        for node in self.nodes:
+            while (vectors := self.administer(node, "status")["vectors"])["memories"] != vectors["count"]:
                 await asyncio.sleep(0.02)
 
-    @staticmethod
-    def pending_vectors(port: int) -> int:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/cluster/v1/status") as response:
-            vectors = json.load(response)["vectors"]
-        return int(vectors["memories"] - vectors["count"])
+    def summary(self) -> str:
+        peak = max(node.mebibytes("VmHWM") for node in self.nodes)
+        unlinked = max(self.administer(node, "status")["vectors"]["unlinked"] for node in self.nodes)
+        return f"{self.name}: a node had at most {peak} MiB resident, and ended with {unlinked} unlinked vectors."
 
 
 class Postgres:
     name = "PostgreSQL"
 
-    def __init__(self, directory: Path, embedder_port: int) -> None:
+    def __init__(self, directory: Path, row: rows.Row, embedder_port: int) -> None:
         self.url = script("postgres/cluster", "url", str(directory))
-        self.embedder_port = embedder_port
+        self.row, self.embedder_port = row, embedder_port
         self.processes = [int(path.read_text().split()[0]) for path in directory.glob("*/postmaster.pid")]
+        self.settings = {"plan_cache_mode": "force_generic_plan"}
+        self.touches: Counter[object] = Counter()
+        self.toucher: asyncio.Task[None] | None = None
+
+    async def open(self) -> Any:
+        database = await asyncpg.connect(self.url, server_settings=self.settings)
+        database.add_log_listener(self.show_notice)
+        return database
+
+    @staticmethod
+    def show_notice(_: object, notice: Any) -> None:
+        # The plans of the driver's own type lookups are of no interest.
+        if "pg_catalog" not in notice.message:
+            print(notice.message, file=sys.stderr)
 
     async def execute(self, statements: str) -> None:
-        database = await asyncpg.connect(self.url)
+        database = await self.open()
         await database.execute(statements)
         await database.close()
 
+    async def prepare(self, namespaces: set[str]) -> None:
+        for statements in filter(None, (self.row.indexes, "VACUUM ANALYZE", "CHECKPOINT")):
+            await self.execute(statements)
+
     async def connect(self, number: int) -> Client:
-        database = await asyncpg.connect(self.url, server_settings={"plan_cache_mode": "force_generic_plan"})
+        database = await self.open()
         await database.set_type_codec("halfvec", encoder=bytes, decoder=bytes, format="binary")
-        return PostgresClient(database, Connection(await asyncio.open_connection("127.0.0.1", self.embedder_port)))
+        embedder = Connection(await asyncio.open_connection("127.0.0.1", self.embedder_port))
+        return PostgresClient(database, embedder, self)
+
+    def touch(self, ids: list[object]) -> None:
+        """Touches are gathered and written in the background, so that they delay no recall, as in Mneme."""
+        self.touches.update(ids)
+        self.toucher = self.toucher or asyncio.create_task(self.write_touches())
+
+    async def write_touches(self) -> None:
+        database = await self.open()
+        await database.execute("SET synchronous_commit = off")
+        while self.toucher or self.touches:
+            if self.toucher:
+                await asyncio.sleep(TOUCH_SECONDS)
+            touches, self.touches = self.touches, Counter()
+            await database.execute(rows.TOUCH, list(touches), list(touches.values()))
+        await database.close()
+
+    async def finish_touches(self) -> None:
+        toucher, self.toucher = self.toucher, None
+        if toucher:
+            await toucher
 
     async def settle(self) -> None:
         """Returns at once, because a store includes its vector."""
+
+    async def explain(self, memory: Memory, question: str) -> None:
+        """Prints the plans of a recall and its touches, as the prepared statements run them."""
+        usual = self.settings
+        self.settings = usual | {
+            "session_preload_libraries": "auto_explain",
+            "auto_explain.log_min_duration": "0",
+            "auto_explain.log_analyze": "on",
+            "auto_explain.log_level": "notice",
+            "auto_explain.log_parameter_max_length": "0",
+        }
+        await time_recall(self, 0, memory, question)
+        self.settings = usual
 
 
 System = Mneme | Postgres
@@ -248,7 +298,19 @@ def processor_seconds(processes: list[int]) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def requests(memories: list[Memory], seed: str) -> Iterator[tuple[Memory, str | None]]:
+async def wait_until_quiet(system: System) -> None:
+    """Work that is left over, such as building an index, must not slow another system down."""
+    used = -1.0
+    while (now := processor_seconds(system.processes)) > used + 0.15:
+        used = now
+        await asyncio.sleep(1)
+
+
+def worded(row: rows.Row, chance: random.Random, text: str) -> str:
+    return corpus.inflected(chance, text) if row.has_defaults else text
+
+
+def requests(row: rows.Row, memories: list[Memory], seed: str) -> Iterator[tuple[Memory, str | None]]:
     """Yields a memory with a question about it, or a memory to store.
 
     Stores replace only every tenth memory and questions concern the others, so both systems always hold the same
@@ -257,18 +319,34 @@ def requests(memories: list[Memory], seed: str) -> Iterator[tuple[Memory, str | 
     chance = random.Random(seed)
     while True:
         first = chance.randrange(len(memories) // 10) * 10
-        if chance.random() < RECALL_SHARE:
+        if chance.random() < row.recall_share:
             memory = memories[first + chance.randrange(1, 10)]
-            yield memory, corpus.question(chance, memory[2])
+            yield memory, worded(row, chance, corpus.question(chance, memory[2]))
         else:
-            yield (*memories[first][:2], corpus.content(chance)), None
+            yield (*memories[first][:2], worded(row, chance, corpus.content(chance))), None
+
+
+async def disconnect(system: System, clients: list[Client]) -> None:
+    for client in clients:
+        await client.close()
+    if isinstance(system, Postgres):
+        await system.finish_touches()
+
+
+async def time_recall(system: System, server: int, memory: Memory, question: str) -> float:
+    client = await system.connect(server)
+    began = time.perf_counter()
+    await client.recall(memory[0], question)
+    seconds = time.perf_counter() - began
+    await disconnect(system, [client])
+    return seconds
 
 
 async def measure(system: System, memories: list[Memory], count: int, seconds: float, seed: int) -> Round:
     clients = [await system.connect(number) for number in range(count)]
 
     async def work(number: int, result: Round, end: float) -> None:
-        for memory, question in requests(memories, f"{seed} {number} {result is warm_up}"):
+        for memory, question in requests(system.row, memories, f"{seed} {number} {result is warm_up}"):
             began = time.perf_counter()
             if began > end:
                 return
@@ -287,16 +365,19 @@ async def measure(system: System, memories: list[Memory], count: int, seconds: f
         await system.settle()
         result.seconds = time.perf_counter() - began
         result.server_seconds = processor_seconds(system.processes) - used
-    for client in clients:
-        await client.close()
+    await disconnect(system, clients)
+    if not measured.recalls:
+        sys.exit(f"mixed: {system.name} got no recall in {seconds:g} s; raise --seconds")
     return measured
 
 
-def report(results: dict[tuple[int, str], list[Round]]) -> None:
+def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
     def rates(count: int, name: str) -> list[float]:
         return [result.requests / result.seconds for result in results[count, name]]
 
     def latency(times: list[float]) -> str:
+        if len(times) < 2:
+            return "-"
         shares = statistics.quantiles(times, n=100)
         return f"{shares[49] * 1000:.1f} / {shares[98] * 1000:.1f}"
 
@@ -304,7 +385,7 @@ def report(results: dict[tuple[int, str], list[Round]]) -> None:
     print("|---:|---|---:|---:|---:|---:|---:|---:|")
     for (count, name), rounds in results.items():
         own = rates(count, name)
-        ratio = statistics.median(own) / statistics.median(rates(count, Postgres.name))
+        ratio = statistics.median(own) / statistics.median(rates(count, reference))
         recalls = [value for result in rounds for value in result.recalls]
         stores = [value for result in rounds for value in result.stores]
         places = [value for result in rounds for value in result.places]
@@ -316,15 +397,18 @@ def report(results: dict[tuple[int, str], list[Round]]) -> None:
         )
 
 
-async def compare(postgres: Postgres, mneme: Mneme, options: argparse.Namespace) -> None:
+async def compare(name: str, systems: list[System], options: argparse.Namespace) -> None:
+    row = rows.ROWS[name]
     chance = random.Random(0)
     memories = [
-        (f"agents/a{chance.randrange(options.namespaces)}", f"note{number}", corpus.content(chance))
-        for number in range(options.memories)
+        (f"agents/a{chance.randrange(options.namespaces)}", f"note{n}", worded(row, chance, corpus.content(chance)))
+        for n in range(options.memories)
     ]
-    systems: list[System] = [postgres, mneme]
-    await postgres.execute(SCHEMA)
+    sample = memories[0], worded(row, chance, corpus.question(chance, memories[0][2]))
+    notes = []
     for system in systems:
+        if isinstance(system, Postgres):
+            await system.execute(row.schema)
         print(f"mixed: storing {len(memories)} memories in {system.name}", file=sys.stderr)
         client = await system.connect(0)
         for first in range(0, len(memories), BATCH):
@@ -332,13 +416,14 @@ async def compare(postgres: Postgres, mneme: Mneme, options: argparse.Namespace)
             await client.fill(memories[first:last])
         await client.close()
         await system.settle()
-    await postgres.execute("VACUUM ANALYZE")
-    await postgres.execute("CHECKPOINT")
-    # Work that is left from filling, such as building an index, must not slow the other system down.
-    used = -1.0
-    while (now := processor_seconds(postgres.processes + mneme.processes)) > used + 0.15:
-        used = now
-        await asyncio.sleep(1)
+        await system.prepare({memory[0] for memory in memories})
+        await wait_until_quiet(system)
+        if row.is_wide:
+            # A node may put off work until the first recall that needs it. The rounds measure the state after that.
+            slowest = max([await time_recall(system, server, *sample) for server in range(row.servers)])
+            notes.append(f"{system.name}: the first recall took {slowest * 1000:.1f} ms.")
+            await measure(system, memories, row.servers, 1, seed=-1)
+            await wait_until_quiet(system)
 
     results: dict[tuple[int, str], list[Round]] = {(n, system.name): [] for n in options.clients for system in systems}
     for number in range(options.rounds):
@@ -346,38 +431,64 @@ async def compare(postgres: Postgres, mneme: Mneme, options: argparse.Namespace)
             print(f"mixed: round {number + 1} of {options.rounds}, {count} clients", file=sys.stderr)
             for system in systems[:: -1 if number % 2 else 1]:
                 results[count, system.name].append(await measure(system, memories, count, options.seconds, number))
+                if row.has_defaults or options.baseline:
+                    await wait_until_quiet(system)
+    for system in systems:
+        if isinstance(system, Mneme):
+            notes.append(system.summary())
+        elif options.explain:
+            await system.explain(*sample)
     print(
-        f"**{options.memories} memories in {options.namespaces} namespaces, {RECALL_SHARE:.0%} hybrid recalls.** "
+        f"**`{name}`: {row.description}.** "
+        f"{options.memories} memories in {options.namespaces} namespaces, {row.recall_share:.0%} hybrid recalls. "
         f"{options.rounds} round(s) of {options.seconds:g} s; latencies are p50 / p99; CPU time is for one request.\n"
     )
-    report(results)
+    report(results, systems[0].name)
+    print("", *(f"- {note}" for note in notes), "", sep="\n", flush=True)
+
+
+def run_row(name: str, embedder_port: int, options: argparse.Namespace) -> None:
+    row = rows.ROWS[name]
+    with ExitStack() as stack:
+        work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.directory)))
+        systems: list[System] = []
+        if not options.no_postgres:
+            stack.callback(script, "postgres/cluster", "stop", str(work / "postgres"))
+            script("postgres/cluster", "start" if row.servers > 1 else "start-single", str(work / "postgres"))
+            systems.append(Postgres(work / "postgres", row, embedder_port))
+        for build, executable in ("Baseline", options.baseline), ("Mneme", MNEME):
+            if executable:
+                systems.append(Mneme(build, stack.enter_context(Sandbox(work, executable)), row, embedder_port))
+        uvloop.run(compare(name, systems, options))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path, help="where the data goes; a new directory in it is removed afterwards")
+    parser.add_argument("--rows", nargs="+", choices=rows.ROWS, default=list(rows.ROWS))
     parser.add_argument("--memories", type=int, default=100_000)
-    parser.add_argument("--namespaces", type=int, default=1000)
+    parser.add_argument("--namespaces", type=int, help="default: one for 100 memories")
     parser.add_argument("--clients", type=int, nargs="+", default=[1, 16, 64])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=10)
+    parser.add_argument("--baseline", help="another executable of mneme, which takes turns with the others")
+    parser.add_argument("--no-postgres", action="store_true", help="ratios are then to the baseline")
+    parser.add_argument("--explain", action="store_true", help="print PostgreSQL's plans to standard error")
     options = parser.parse_args()
+    if options.namespaces is None:
+        options.namespaces = max(1, options.memories // 100)
+    if options.memories < 10 or min(options.namespaces, options.rounds, options.seconds, *options.clients) <= 0:
+        parser.error("--memories must be at least 10, and the other numbers above 0")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    os.environ.pop("MNEME_EMBEDDINGS", None)
     with ExitStack() as stack:
-        work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.directory)))
-        # An empty cache, so that the nodes load no built-in model.
-        os.environ["XDG_CACHE_HOME"] = str(work.resolve() / "cache")
         port = free_port()
         command = [sys.executable, "-B", corpus.__file__, str(port)]
         embedder = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
         stack.callback(embedder.terminate)
         if embedder.stdout is None or not embedder.stdout.readline():
             sys.exit("mixed: the embedding endpoint did not start")
-        for name in "postgres", "mneme":
-            stack.callback(script, f"{name}/cluster", "stop", str(work / name))
-            script(f"{name}/cluster", "start", str(work / name))
-        uvloop.run(compare(Postgres(work / "postgres", port), Mneme(work / "mneme", port), options))
+        for name in options.rows:
+            run_row(name, port, options)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,102 @@
+"""The rows of the mixed workload, with PostgreSQL's indexes and statements for each."""
+
+from dataclasses import dataclass
+
+import corpus
+
+SCHEMA = f"""
+CREATE EXTENSION vector;
+DROP INDEX memories_text;
+ALTER TABLE memories ADD embedding halfvec({corpus.DIMENSIONS}),
+    ADD words tsvector GENERATED ALWAYS AS (to_tsvector('english', title || ' ' || content)) STORED;
+"""
+TEXT_INDEX = "CREATE INDEX ON memories USING gin (words);"
+WIDE_INDEXES = f"""
+SET maintenance_work_mem = '1GB';
+SET max_parallel_maintenance_workers = 0;
+{TEXT_INDEX}
+CREATE INDEX ON memories USING hnsw (embedding halfvec_ip_ops);
+CREATE TABLE word_counts AS
+SELECT word, ndoc::float / (SELECT count(*) FROM memories) AS share FROM ts_stat('SELECT words FROM memories');
+CREATE UNIQUE INDEX ON word_counts (word) INCLUDE (share);
+"""
+# Free space in each page lets most touches leave the indexes alone.
+ACCESS_COLUMNS = """
+ALTER TABLE memories ADD access_count integer NOT NULL DEFAULT 0, ADD accessed_at timestamptz, SET (fillfactor = 75);
+"""
+STORE = """
+INSERT INTO memories (namespace, title, content, embedding) VALUES ($1, $2, $3, $4)
+ON CONFLICT (namespace, title) DO UPDATE
+SET content = excluded.content, embedding = excluded.embedding, updated_at = now(), expires_at = excluded.expires_at
+RETURNING id
+"""
+# As in Mneme, the fifth access promotes a memory, and every tenth raises its priority.
+TOUCH = """
+UPDATE memories SET access_count = access_count + times, accessed_at = now(),
+    tier = CASE WHEN access_count + times < 5 THEN tier ELSE 2 END,
+    expires_at = CASE WHEN access_count + times < 5 THEN greatest(expires_at, now() + interval '1 day') END,
+    priority = least(10, priority + (access_count + times) / 10 - access_count / 10)
+FROM unnest($1::uuid[], $2::integer[]) AS touched (id, times) WHERE memories.id = touched.id
+"""
+# Reciprocal rank fusion of the best 30 by meaning and the best 30 by words.
+FUSION = """best AS (
+    SELECT place, sum(1 / (60.0::float + rank)) AS score FROM ranked GROUP BY place ORDER BY score DESC LIMIT 10
+)
+SELECT id, namespace, title, content, tier, priority, tags, metadata, created_at, updated_at, expires_at, score
+FROM best JOIN memories ON ctid = place ORDER BY score DESC"""
+# One scan of the namespace, which is small. An HNSW index would cost every store several ms.
+RECALL = f"""
+WITH question AS (SELECT to_tsquery('english', $3)), scored AS MATERIALIZED (
+    SELECT ctid AS place, embedding <#> $2 AS distance,
+        CASE WHEN words @@ (TABLE question) THEN ts_rank(words, (TABLE question)) END AS score
+    FROM memories WHERE namespace = $1 AND (expires_at IS NULL OR expires_at > now())
+), ranked AS (
+    (SELECT place, rank() OVER (ORDER BY distance) FROM scored ORDER BY distance LIMIT 30)
+    UNION ALL
+    (SELECT place, rank() OVER (ORDER BY score DESC) FROM scored WHERE score IS NOT NULL ORDER BY score DESC LIMIT 30)
+), {FUSION}
+"""
+# Ranking every row that has a common word would take most of the time. So, as in Mneme, the index is asked only for
+# the rarest words, and their rows are ranked by all words. A limit above 1 % of the rows finds no more answers.
+WIDE_RECALL = f"""
+WITH question AS (SELECT to_tsquery('english', $2)), counted AS (
+    SELECT word, share, sum(share) OVER (ORDER BY share, word) AS total
+    FROM word_counts WHERE word = ANY (tsvector_to_array(to_tsvector('english', $2)))
+), rare AS (
+    SELECT string_agg(quote_literal(word), ' | ')::tsquery FROM counted WHERE total <= greatest(share, 0.01)
+), by_meaning AS (
+    SELECT ctid AS place, embedding <#> $1 AS distance FROM memories
+    WHERE expires_at IS NULL OR expires_at > now() ORDER BY distance LIMIT 30
+), by_words AS (
+    SELECT ctid AS place, ts_rank(words, (TABLE question)) AS score FROM memories
+    WHERE words @@ (TABLE rare) AND (expires_at IS NULL OR expires_at > now()) ORDER BY score DESC LIMIT 30
+), ranked AS (
+    SELECT place, rank() OVER (ORDER BY distance) FROM by_meaning
+    UNION ALL
+    SELECT place, rank() OVER (ORDER BY score DESC) FROM by_words
+), {FUSION}
+"""
+
+
+@dataclass(frozen=True)
+class Row:
+    description: str
+    servers: int = 3
+    recall_share: float = 0.8
+    # Whether a recall covers all namespaces.
+    is_wide: bool = False
+    # Whether recalls touch, each namespace has its own key, and words are inflected.
+    has_defaults: bool = False
+    # What PostgreSQL runs before and after it is filled.
+    schema: str = SCHEMA
+    indexes: str = ""
+
+
+ROWS = {
+    "namespace": Row("three servers, recalls in one namespace", schema=SCHEMA + TEXT_INDEX),
+    "single": Row("one server, recalls in one namespace", servers=1),
+    "wide": Row("three servers, recalls over all memories", recall_share=1, is_wide=True, indexes=WIDE_INDEXES),
+    "defaults": Row(
+        "three servers, touches, restricted keys and inflected words", has_defaults=True, schema=SCHEMA + ACCESS_COLUMNS
+    ),
+}
