@@ -73,12 +73,14 @@ public struct BackupRetention {
         defer { close(descriptor) }
         var decoder = BackupDecoder()
         var chunk = [UInt8](repeating: 0, count: 16 << 10)
-        while decoder.manifest == nil {
+        while true {
             let count = read(descriptor, &chunk, chunk.count)
             guard count > 0 else { return nil }
             do { _ = try decoder.consume(chunk[..<count]) } catch { return nil }
+            guard let manifest = decoder.manifest else { continue }
+            let expectedBytes = decoder.totalBytes
+            return Int(lseek(descriptor, 0, SEEK_END)) == expectedBytes ? manifest.clusterIdentity : nil
         }
-        return Int(lseek(descriptor, 0, SEEK_END)) == decoder.totalBytes ? decoder.manifest?.clusterIdentity : nil
     }
 
     /// Renames a backup that failed verification, so that it neither displaces a good one nor accumulates. It replaces
