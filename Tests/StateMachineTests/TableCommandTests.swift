@@ -83,7 +83,7 @@ import Testing
                 .governed(GovernedCommand(action: .promote(promote), caller: "ada", pendingID: "p1", at: time(2))))
                 == .queued(pendingID: "p1", memoryID: "m"))
         let decide = DecideCommand(pendingID: "p1", isApproval: true, caller: "bob", freshID: "f", at: time(3))
-        guard case .refused(.notExecuted, _) = try test.apply(.decide(decide)) else {
+        guard case .refused(.outdatedRequest, _) = try test.apply(.decide(decide)) else {
             Issue.record("an impossible action was executed")
             return
         }

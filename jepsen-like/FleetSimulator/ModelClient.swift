@@ -29,7 +29,7 @@ final class ModelClock: Sendable {
 actor ModelClient {
     /// The fields that each log numbers by itself, and those that depend on the progress of a webhook or a move.
     private static let localFields: Set = [
-        "version", "erasure", "dispatch_count", "last_dispatched_at", "pending_shards",
+        "version", "previous_version", "erasure", "dispatch_count", "last_dispatched_at", "pending_shards",
     ]
 
     private let fleet: FleetRun
