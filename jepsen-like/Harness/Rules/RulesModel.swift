@@ -46,6 +46,8 @@ struct RulesModel {
     var policies: [String: Policy] = [:]
     var registered: Set<String> = []
 
+    var corrections: [Link] { links.keys.filter { $0.relation == "supersedes" } }
+
     // MARK: Visibility
 
     func canSee(_ caller: Caller, _ note: Memory) -> Bool {
@@ -95,6 +97,26 @@ struct RulesModel {
     private func ownsPolicy(_ caller: Caller, _ namespace: String) -> Bool { policies[namespace]?.owner == caller.name }
     func mayImport(_ caller: Caller, to namespace: String) -> Bool {
         ownsPolicy(caller, namespace) || may(caller, \.write, in: namespace) == .allow
+    }
+
+    private func mayEdit(_ caller: Caller, _ note: Memory) -> Decision {
+        let writing = may(caller, \.write, in: note.namespace, owner: note.author)
+        let isReviewed = policies[note.namespace].map { $0.write == "approve" && $0.delete == "owner" } ?? false
+        return note.author == caller.name || isReviewed ? writing : max(writing, mayDelete(caller, note))
+    }
+
+    /// The superseded memory counts as being in the namespace of the link's source.
+    private func maySupersede(_ caller: Caller, _ id: String, from namespace: String) -> Decision {
+        guard var target = memories[id] else { return .allow }
+        target.namespace = namespace
+        return max(may(caller, \.write, in: namespace), mayEdit(caller, target))
+    }
+
+    func mayChange(_ link: Link, isAdding: Bool, _ caller: Caller) -> Bool {
+        guard link.relation == "supersedes", let namespace = memories[link.source]?.namespace,
+            isAdding || namespace == memories[link.target]?.namespace
+        else { return true }
+        return maySupersede(caller, link.target, from: namespace) == .allow
     }
 
     /// Returns the policy decision for an action, or nil if the memory does not exist or is not visible.
@@ -156,9 +178,7 @@ struct RulesModel {
     mutating func update(_ id: String, _ change: Change, _ caller: Caller, isApproved: Bool = false) -> Int {
         guard let old = lookUp(id, caller) else { return 404 }
         var new = old
-        var decisions = [may(caller, \.write, in: old.namespace, owner: old.author)]
-        let isReviewed = policies[old.namespace].map { $0.write == "approve" && $0.delete == "owner" } ?? false
-        if old.author != caller.name, !isReviewed { decisions.append(mayDelete(caller, old)) }
+        var decisions = [mayEdit(caller, old)]
         switch change {
         case .content(let text): (new.content, new.writer) = (text, old.author == caller.name ? nil : caller.name)
         case .long where !old.isLong:
@@ -172,6 +192,9 @@ struct RulesModel {
             decisions += [
                 ownsPolicy(caller, old.namespace) ? .allow : mayDelete(caller, old), may(caller, \.write, in: target),
             ]
+            for link in corrections where link.source == id && !ownsPolicy(caller, target) {
+                decisions.append(maySupersede(caller, link.target, from: target))
+            }
             new.namespace = target
         case .long, .move: break
         }
@@ -194,6 +217,9 @@ struct RulesModel {
     mutating func restore(_ id: String, _ caller: Caller) -> Int {
         guard var note = memories[id], note.state != .live, canSee(caller, note) else { return 404 }
         guard mayImport(caller, to: note.namespace) else { return 403 }
+        if !note.isLong || note.expiry != .never, !ownsPolicy(caller, note.namespace) {
+            guard may(caller, \.promote, in: note.namespace, owner: note.author) == .allow else { return 403 }
+        }
         guard freeTitle(of: note) else { return 409 }
         note.state = .live
         note.isLong = true
@@ -226,6 +252,10 @@ struct RulesModel {
         new.tags = Set(sources.flatMap(\.tags))
         new.scope = Self.scopes.first(where: sources.map(\.scope).contains) ?? "private"
         memories[new.id] = new
+        for link in corrections where ids.contains(link.source) && !ids.contains(link.target) && links[link] == true {
+            guard memories[link.source]?.namespace == memories[link.target]?.namespace else { continue }
+            links[Link(source: new.id, target: link.target, relation: link.relation)] = true
+        }
         return 201
     }
 

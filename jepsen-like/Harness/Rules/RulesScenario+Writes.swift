@@ -254,15 +254,22 @@ extension RulesScenario {
     private mutating func changeLink() async throws(End) {
         let (source, target) = (randomID(), randomID())
         guard source != target else { return }
+        // The model does not know how a chain of corrections is rejoined after a removal, so it builds none.
+        let wouldChain = model.corrections.contains { $0.target == source || $0.source == target }
+        let relations = ["related_to", wouldChain ? "contradicts" : "supersedes"]
         for step in 0..<rng.pick([1, 2, 5]) {
-            let link = RulesModel.Link(
-                source: source, target: target, relation: rng.pick(["related_to", "supersedes"]))
+            let link = RulesModel.Link(source: source, target: target, relation: rng.pick(relations))
             let body: JSONValue = [
                 "source_id": .string(source), "target_id": .string(target), "relation": .string(link.relation),
             ]
             let isReached = model.canAccess(link, caller)
             let isThere = isReached && model.links[link] != nil
+            let isProtected = isThere && !model.mayChange(link, isAdding: false, caller)
             switch step == 0 ? 0 : rng.pick([0, 0, 1, 2]) {
+            case 0 where isReached && !model.mayChange(link, isAdding: true, caller):
+                try expect("link", await call("POST", "links", body), status: 403)
+            case 1 where isProtected: try expect("invalidate", await call("POST", "kg/invalidate", body), status: 403)
+            case 2 where isProtected: try expect("unlink", await call("DELETE", "links", body), status: 403)
             case 0:
                 try expect("link", await call("POST", "links", body), status: isReached ? 201 : 404)
                 if isReached { model.links[link] = true }
