@@ -12,7 +12,10 @@ public struct BackupDecoder {
     public private(set) var manifest: BackupManifest?
     public private(set) var consumedBytes = 0
     /// The size of the complete backup, or nil until the manifest has been read.
-    public var totalBytes: Int? { frame?.totalBytes }
+    public var totalBytes: Int? {
+        // The optimiser of Swift 6.3.1 crashes when it inlines this into another module.
+        @inline(never) get { frame?.totalBytes }
+    }
 
     private var frame: BackupFrame?
     /// The bytes consumed so far, up to the end of the manifest.
