@@ -29,7 +29,7 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := scripts/test scripts/check-all scripts/jobs.py scripts/steps.py scripts/tiers.py Tests/Integration/processes.py $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/idle bench/mneme/watch bench/mneme/shards bench/mneme/agents bench/month/run
+CHECKED_PYTHON := scripts/test scripts/check-all scripts/jobs.py scripts/steps.py scripts/tiers.py Tests/Integration/processes.py $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/idle bench/mneme/watch bench/mneme/shards bench/mneme/agents bench/month/replay
 # These import packages of the virtual environment.
 CHECKED_WITH_PACKAGES := $(wildcard bench/postgres/*.py) Tests/Integration/Fleet/regions.py
 CHECKED_SHELL := Tests/Integration/ExternalModel/run scripts/test-crewai Tests/Integration/SharedIndex/with-pgvector $(wildcard packaging/debian/index/p*) bench/postgres/cluster bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
@@ -317,7 +317,7 @@ failover: build ## kill the leader under load 20 times and measure the time unti
 
 eval: build model ## measure recall quality in an agent's month, in one store and in eight shards; ARGUMENTS=--quick
 	$(BUILD) mneme-eval
-	@bench/month/run $(RELEASE)
+	@bench/month/replay $(RELEASE)
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 
 eval-index: index ## measure how well the shared index chooses the shards of a recall; ARGUMENTS=--help
