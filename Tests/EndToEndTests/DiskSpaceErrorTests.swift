@@ -26,6 +26,11 @@ import Testing
             try await until("the follower is low on disk space", seconds: 60) {
                 try await real.client.storage(of: low)["problems"]?.text.contains("nearly full") == true
             }
+            // The status also reports a shortage of the reserve, at which the log still accepts entries.
+            try await until("its log is short of space", seconds: 60) {
+                try String(contentsOfFile: real.cluster.layout.members[low].logPath, encoding: .utf8)
+                    .contains("too little free space for new writes")
+            }
             try await real.client.writeLarge(1..<3, to: leader)
             let read = ClientRequest(method: "GET", target: "/api/v1/memories")
             let text = try await real.client.sendOnce(read, to: low, timeoutMilliseconds: 20_000).response.bodyText
