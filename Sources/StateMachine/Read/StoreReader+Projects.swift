@@ -13,6 +13,19 @@ extension StoreReader {
         return try chains.chain(after: memory).last?.id
     }
 
+    /// Returns up to `limit` important and new memories of each namespace that a project sees. Unlike a list, it leaves
+    /// the order of equal dates open, because sorting them would read all rows of a bulk write.
+    public func sample(ofProject project: String, limit: Int, now: String) throws(StoreError) -> [Memory] {
+        var found: [Int64] = []
+        for namespace in NamespacePath.visible(fromProject: project) {
+            let parts = conditions(of: ListQuery(namespace: namespace, limit: limit), now: now)
+            let statement = try database.statement(
+                "SELECT row FROM memories \(parts.whereClause) ORDER BY priority DESC, updated_at DESC LIMIT ?")
+            found += try rows(statement, parts.arguments + [.integer(Self.limit(limit))])
+        }
+        return try memories(found)
+    }
+
     /// Returns a range of the current memories that a project sees, in the order of `list`.
     public func current(
         inProject project: String, _ range: Range<Int>, filter: ValueFilter? = nil, now: String

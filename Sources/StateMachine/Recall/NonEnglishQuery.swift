@@ -5,11 +5,14 @@
 enum NonEnglishQuery {
     /// For a longer text, the language is detected from this many leading scalars and no words are removed.
     private static let scalarsMax = 1_000
+    private static let punctuation = Set("'’-¿?¡!,.;:«»\"()؟،।")
+    private static let allStopWords = Set(stopWords.joined())
 
     /// Removes the stop words from a non-English query.
     /// - Returns: nil if the query may be English. The query is returned unchanged if its language has no stop word
     ///   list or it consists only of stop words.
     static func contentWords(of question: String) -> String? {
+        guard !isPlainEnglish(question) else { return nil }
         let scalars = question.unicodeScalars.prefix(scalarsMax)
         let written = String(scalars).lowercased().split(whereSeparator: \.isWhitespace)
         let parts = written.map(parts(of:))
@@ -32,7 +35,17 @@ enum NonEnglishQuery {
             ? contentTerms.joined(separator: " ") : question
     }
 
-    static func isStopWord(_ word: String) -> Bool { stopWords.contains { $0.contains(word) } }
+    /// Whether the text is ASCII, and has no more stop words of all other languages together than English ones. This
+    /// decides most texts at a fraction of the cost, which matters because the prompt hook asks about every hit.
+    private static func isPlainEnglish(_ text: String) -> Bool {
+        guard text.utf8.prefix(scalarsMax).allSatisfy({ $0 < 0x80 }) else { return false }
+        let bytes = text.utf8.prefix(scalarsMax).map { (0x41...0x5A).contains($0) ? $0 | 0x20 : $0 }
+        let words = bytes.split { $0 <= 0x20 || $0 < 0x40 && punctuation.contains(Character(Unicode.Scalar($0))) }
+            .map { String(decoding: $0, as: UTF8.self) }
+        return words.count(where: isStopWord) <= words.count(where: RecallTerms.stopWords.contains)
+    }
+
+    static func isStopWord(_ word: String) -> Bool { allStopWords.contains(word) }
 
     /// Whether more than a third of the letters' bytes are outside the Latin script.
     static func isInOtherScript(_ text: String) -> Bool {
@@ -43,7 +56,7 @@ enum NonEnglishQuery {
 
     /// Splits a word at apostrophes, hyphens and punctuation. *Qu'est-ce* has three parts.
     private static func parts(of word: Substring) -> [String] {
-        word.split { "'’-¿?¡!,.;:«»\"()؟،।".contains($0) }.map(String.init)
+        word.split(whereSeparator: punctuation.contains).map(String.init)
     }
 
     /// Stop words of German, Spanish, French, Portuguese, Italian, Dutch, Russian, Turkish, Arabic and Hindi.

@@ -8,8 +8,8 @@ public struct PromptSentences: Sendable {
     /// One of these among its first two words marks a sentence as a request.
     private static let requestWords: Set<Substring> = [
         "please", "can", "could", "let", "need", "want", "add", "fix", "run", "write", "make", "create", "update",
-        "change",
-        "remove", "delete", "check", "set", "build", "deploy", "implement", "show", "tell", "find", "open", "move",
+        "change", "remove", "delete", "check", "set", "build", "deploy", "implement", "show", "tell", "find", "open",
+        "move",
     ]
     private static let comparedBytes = 300
 
@@ -19,8 +19,11 @@ public struct PromptSentences: Sendable {
         let segmenter = TextSegmenter()
         var current = ""
         for character in prompt + "\n" {
-            let endsAtSpace = current.last.map(".?!".contains) == true || current.utf8.count > Self.sentenceBytes
-            let ends = character.isNewline || "。？！".contains(character) || (character == " " && endsAtSpace)
+            let ends =
+                switch character {
+                case " ": current.last.map(".?!".contains) == true || current.utf8.count > Self.sentenceBytes
+                default: character.isNewline || !character.isASCII && "。？！".contains(character)
+                }
             current.append(character)
             guard ends || current.utf8.count > 2 * Self.sentenceBytes else { continue }
             let terms = TopicWords.terms(of: current, segmenter)

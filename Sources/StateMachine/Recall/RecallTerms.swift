@@ -109,6 +109,7 @@ struct RecallTerms {
     /// Recognizes words such as `C++` and `F#`, which are single tokens in the index and must not lose their suffix as
     /// punctuation.
     private static func symbolSuffixedWord(_ written: String) -> String? {
+        guard written.utf8.contains(where: "+#".utf8.contains) else { return nil }
         let marks: Set<Character> = [",", ".", ";", ":", "?", "!", "(", ")", "\"", "'"]
         let word = String(written.lowercased().drop { marks.contains($0) }.prefix { !marks.contains($0) })
         guard word.utf8.count <= 3, let first = word.utf8.first, first &- 0x61 < 26 else { return nil }

@@ -54,7 +54,7 @@ public enum TypedText {
                     rest = rest.drop { $0 != UInt8(ascii: "\n") }.drop(while: isSpace)
                 }
             } else {
-                let end = find("\n", rest)?.upperBound ?? rest.endIndex
+                let end = rest.firstIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? rest.endIndex
                 kept += rest[..<end]
                 rest = rest[end...]
             }

@@ -39,7 +39,9 @@ public enum AgentClient: String, CaseIterable, Sendable {
     /// Expands `${NAME}`, `${NAME:-DEFAULT}`, Cursor's `${env:NAME}` and Gemini's `$NAME`. A placeholder without a value
     /// stays as it is.
     func expanding(_ text: String, _ environment: [String: String]) -> String {
-        text.replacing(#/\$\{(?:env:)?(\w+)(?::-([^{}]*))?\}|\$(\w+)/#) { match -> String in
+        // Compiling the pattern would delay every prompt that runs a hook.
+        guard text.utf8.contains(UInt8(ascii: "$")) else { return text }
+        return text.replacing(#/\$\{(?:env:)?(\w+)(?::-([^{}]*))?\}|\$(\w+)/#) { match -> String in
             let (whole, braced, fallback, bare) = match.output
             let name: Substring? = braced ?? (self == .gemini ? bare : nil)
             return name.flatMap { environment[String($0)] } ?? String(fallback ?? whole)

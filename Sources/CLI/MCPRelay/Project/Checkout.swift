@@ -39,11 +39,12 @@ public struct Checkout: Sendable {
         let main = common.lastPathComponent.hasPrefix(".") ? common.deletingLastPathComponent() : common
         root = paths[1] == paths[2] || main.path == Self.home ? top : main.path
         gitDirectory = common.path
-        configuredNamespace = Self.git(["config", "mneme.project"], in: top).first
-        let origin = Self.git(["remote", "get-url", "origin"], in: top).first
+        let settings = GitSettings(in: top)
+        configuredNamespace = settings.project
+        let origin = settings.url(ofRemote: "origin")
         legacyName = origin.flatMap(CallerIdentity.name(ofRemote:)) ?? CallerIdentity.name(ofDirectory: top)
         identity = Self.identity(ofPath: root)
-        guard let url = (origin ?? Self.onlyRemote(in: top)).flatMap(ProjectIdentity.location),
+        guard let url = (origin ?? settings.urlOfOnlyRemote).flatMap(ProjectIdentity.location),
             let name = CallerIdentity.name(ofRemote: url)
         else {
             return
@@ -139,11 +140,6 @@ public struct Checkout: Sendable {
     private static func identity(ofPath path: String) -> ProjectIdentity? {
         guard path != home, let name = CallerIdentity.name(ofDirectory: path) else { return nil }
         return ProjectIdentity(name: name, address: path.hasPrefix(home + "/") ? "~" + path.trimmingPrefix(home) : path)
-    }
-
-    private static func onlyRemote(in directory: String) -> String? {
-        let names = git(["remote"], in: directory)
-        return names.count == 1 ? git(["remote", "get-url", "--", names[0]], in: directory).first : nil
     }
 
     private static func git(_ arguments: [String], in directory: String) -> [String] {

@@ -15,25 +15,31 @@ enum PromptRecall {
     static func hits(for prompt: RecallQuery, limit: Int, _ call: ToolCall) async throws -> [RecallHit] {
         let size = prompt.context.utf8.count
         guard size <= promptBytesMax else { throw CallFailure("a hook's query is limited to \(promptBytesMax) bytes") }
-        var (hits, seen) = ([RecallHit](), Set<String>())
-        func recall(_ text: String, limit: Int) async throws {
-            var query = prompt
-            (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
-            let found = try await call.operations.recall(query, touches: true, reranks: false, call.caller).value
-            hits += found.hits.filter { $0.supersededBy == nil }.prefix(limit).filter {
-                seen.insert($0.memory.id).inserted
-            }
+        if size <= wholeBytesMax {
+            let hits = try await recall([(prompt.context, limit)], as: prompt, call)
+            guard hits.isEmpty else { return hits }
         }
-        if size <= wholeBytesMax { try await recall(prompt.context, limit: limit) }
-        guard hits.isEmpty else { return hits }
+        async let sample = call.operations.sample(
+            ofProject: prompt.namespace ?? "global", limit: sampleSize, call.caller)
         let sentences = PromptSentences(prompt.context)
         guard sentences.count > (size > wholeBytesMax ? 0 : 1) else { return [] }
-        let sample = try await call.operations.current(
-            inProject: prompt.namespace ?? "global", offset: 0, limit: sampleSize, filter: prompt.filter, call.caller)
         let isOrdinary = size > wholeBytesMax && size <= ordinaryBytesMax
-        let chosen = sentences.chosen(by: sample.value, count: isOrdinary ? 3 : 1)
-        for sentence in chosen { try await recall(sentence, limit: limit / chosen.count + 1) }
-        if isOrdinary, chosen.count < 3 { try await recall(prompt.context, limit: limit) }
-        return Array(hits.prefix(limit))
+        let chosen = sentences.chosen(by: try await sample, count: isOrdinary ? 3 : 1)
+        var searches = chosen.map { (text: $0, limit: limit / chosen.count + 1) }
+        if isOrdinary, chosen.count < 3 { searches.append((prompt.context, limit)) }
+        return Array(try await recall(searches, as: prompt, call).prefix(limit))
+    }
+
+    /// Runs the searches concurrently, and returns their hits in the order of the searches, each memory once.
+    private static func recall(
+        _ searches: [(text: String, limit: Int)], as prompt: RecallQuery, _ call: ToolCall
+    ) async throws -> [RecallHit] {
+        guard let (text, limit) = searches.first else { return [] }
+        async let others = recall(Array(searches.dropFirst()), as: prompt, call)
+        var query = prompt
+        (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
+        let found = try await call.operations.recall(query, touches: true, reranks: false, call.caller).value
+        let hits = Array(found.hits.filter { $0.supersededBy == nil }.prefix(limit))
+        return try await hits + others.filter { other in !hits.contains { $0.memory.id == other.memory.id } }
     }
 }

@@ -75,6 +75,19 @@ extension MemoryOperations {
         }.value
     }
 
+    /// Returns some important and new memories of a namespace, its ancestors and `global`, in no particular order.
+    public func sample(
+        ofProject namespace: String, limit: Int, _ caller: Caller
+    ) async throws(OperationError) -> [Memory] {
+        try await read(within: ShardReach(project: namespace), caller) { (caller) throws(OperationError) in
+            try await query("list", caller) { (reader, now) throws(StoreError) in
+                try reader.sample(ofProject: namespace, limit: limit, now: now.text)
+            }
+        } acrossShards: { () throws(OperationError) in
+            try await gatherCurrent(inProject: namespace, 0..<limit, filter: nil, caller)
+        }.value
+    }
+
     /// Lists the memories of a namespace, its ancestors and `global` that are not superseded.
     public func current(
         inProject namespace: String, offset: Int, limit: Int, filter: ValueFilter? = nil, _ caller: Caller
