@@ -47,6 +47,8 @@ import Testing
             done
             says git.test/acme/shop mneme records get shop mneme.project; lacks secret said
             repo c https://other.test/acme/shop; says Nothing list c
+            repo d https://other.test/acme/shop; git -C d remote rename origin upstream
+            git -C d config url.https://git.test/.insteadOf https://other.test/; says Tuesdays list d
             """)
     }
 
