@@ -9,7 +9,7 @@ import Posix
 /// `mneme project`: shows the namespace that agents use in a directory, and moves memories between projects.
 struct ProjectCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "project", abstract: "Show this directory's project, or move memories to another.",
+        commandName: "project", abstract: "Show the current project, or move its memories.",
         subcommands: [Show.self, Move.self], defaultSubcommand: Show.self)
 
     struct Show: AsyncParsableCommand {
