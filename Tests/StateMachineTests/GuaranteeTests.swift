@@ -103,7 +103,7 @@ import Testing
         try test.apply(Self.request(.delete(DeleteCommand(id: "m", expectedVersion: version)), "p", at: 1))
         try Self.setPolicy(test, #"{"delete":"approve","write":"any"}"#)
         try test.apply(.update(UpdateCommand(id: "m", content: "newer", at: time(2))))
-        guard case .refused(.notExecuted, _) = try test.apply(Self.decide("p", at: 3)) else {
+        guard case .refused(.outdatedRequest, _) = try test.apply(Self.decide("p", at: 3)) else {
             Issue.record("the newer version was deleted")
             return
         }

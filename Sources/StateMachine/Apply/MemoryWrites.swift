@@ -118,6 +118,11 @@ extension ApplyContext {
             try statement.bind(17, memory.title)
         }
         try statement.run()
+        // An import may have given the id to a new memory since the version that is brought back.
+        if isReverting, memory.createdAt != old.createdAt {
+            let values: [Value] = [.integer(existing.row), .text(memory.createdAt)]
+            _ = try rows("UPDATE memories SET created_at = ?2 WHERE row = ?1", values) { _ in }
+        }
         if textChanged { try addText(row: existing.row, memory, tagsText: tagsText) }
         digest.memoryWritten(row: existing.row, memory)
         try vectorize(row: existing.row, memory, over: old)

@@ -19,6 +19,10 @@ extension ApplyContext {
         if let place = try lastPlace(of: store.id), let reason = denialReason(forWritingIn: place.namespace) {
             return .deny(reason)
         }
+        // That row would get another id. The reason does not name its namespace, which the key may be unable to read.
+        if let archived = try archivedRow(store.id), denialReason(forWritingIn: archived.memory.namespace) != nil {
+            return .deny("an archived memory that this key may not change has the id now")
+        }
         let storing = try evaluate(.store, in: store.namespace, caller: callerName, target: nil)
         guard let last = try newestState(of: store.id), last.version != options.revertedVersion else { return storing }
         let update = UpdateCommand(

@@ -56,8 +56,7 @@ struct CombinedFeatureTests {
 
     @Test func `an erasure reaches a waiting revert after the history has ended`() async {
         let id = await node.store(201, "lantern", in: "red", by: "red")
-        let history = await node.expect(200, "GET /api/v2/memories/\(id)/history", by: "red")
-        let version = history["versions"]?.arrayValue?.first?["version"]?.text ?? ""
+        let version = await version(of: id)
         await node.expect(200, "DELETE memories/\(id)", by: "red")
         await requireApproval(in: "red")
         await node.expect(202, "POST /api/v2/memories/\(id)/revert", "{'version':\(version)}", by: "red")
@@ -65,6 +64,32 @@ struct CombinedFeatureTests {
         await node.expect(200, "PUT /api/v2/retention", "{'history_secs':0}", by: "root")
         await node.expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}", by: "root")
         expectSame(await node.expect(200, "GET export", by: "root").text.contains("lantern"), false)
+    }
+
+    private func version(of id: String) async -> String {
+        let history = await node.expect(200, "GET /api/v2/memories/\(id)/history", by: "red")
+        return history["versions"]?.arrayValue?.first?["version"]?.text ?? ""
+    }
+
+    @Test func `a revert does not take its id from another team's archive`() async {
+        let id = await node.store(in: "red", by: "red")
+        let body = "{'version':\(await version(of: id))}"
+        await node.expect(200, "DELETE memories/\(id)", by: "red")
+        let row = KeyedNode.row(id, in: "blue", Self.archiving)
+        await node.expect(200, "POST import", "{'memories':[],'archived':[\(row)]}", by: "root")
+        await node.expect(403, "POST /api/v2/memories/\(id)/revert", body, by: "red")
+        await node.expect(200, "POST /api/v2/memories/\(id)/revert", body, by: "root")
+    }
+
+    @Test func `a revert gives back the creation time after an import reused the id`() async {
+        node.clock.advance(seconds: 100)
+        let id = await node.store(in: "red", by: "red")
+        let body = "{'version':\(await version(of: id))}"
+        let before = await node.expect(200, "GET memories", by: "red").column("created_at", of: "memories")
+        await node.expect(200, "DELETE memories/\(id)", by: "red")
+        await node.expect(200, "POST import", "{'memories':[\(KeyedNode.row(id, in: "red"))]}", by: "root")
+        await node.expect(200, "POST /api/v2/memories/\(id)/revert", body, by: "root")
+        expectSame(await node.expect(200, "GET memories", by: "red").column("created_at", of: "memories"), before)
     }
 
     @Test func `the approval of a copy is a conflict once its memory has left the subtree`() async {

@@ -153,7 +153,8 @@ extension ApplyContext {
         case .notFound where meta.has(.policyEnforcement) && !isFromPeer:
             return .refused(.memoryMissing, detail: row.memoryID ?? "")
         case .notFound, .archived: memoryID = row.memoryID ?? ""
-        case .refused(.notAnAncestor, _) where meta.has(.historyFixes) && !isFromPeer:
+        case .refused(.notAnAncestor, _) where meta.has(.historyFixes) && !isFromPeer,
+            .versionConflict where meta.has(.historyFixes) && !isFromPeer:
             return .refused(.outdatedRequest, detail: row.memoryID ?? "")
         case .versionConflict(let current):
             return .refused(.notExecuted, detail: "memory \(current.id) was changed since (version \(current.version))")

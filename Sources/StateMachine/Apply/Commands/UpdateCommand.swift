@@ -165,7 +165,9 @@ extension ApplyContext {
     /// Sets the fields that an ordinary update cannot take back.
     private func applyRevertedFields(of command: UpdateCommand, to memory: inout Memory) throws(StoreError) {
         memory.tier = command.tier ?? memory.tier
-        memory.source = try revertedState(of: memory.id)?.source ?? memory.source
+        if let old = try revertedState(of: memory.id) {
+            (memory.source, memory.createdAt) = (old.source, old.createdAt)
+        }
         memory.metadata = command.metadata ?? memory.metadata
         if let expiry = command.expiresAt { memory.expiresAt = expiry.isEmpty ? nil : expiry }
     }
