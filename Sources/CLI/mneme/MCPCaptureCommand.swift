@@ -6,7 +6,7 @@ extension MCPCommand {
     /// `mneme mcp capture`: mines a transcript into its project. A hook starts it in the background, because finding the
     /// project can take longer than a hook may wait.
     struct Capture: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(shouldDisplay: false)
+        static let configuration = CommandConfiguration(commandName: "capture", shouldDisplay: false)
 
         @Argument var transcript: String
         @Option var namespace: String?

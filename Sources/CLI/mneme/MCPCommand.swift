@@ -18,13 +18,15 @@ struct MCPCommand: ParsableCommand {
             No server is needed. Without endpoints, all your agents share your personal node in $XDG_DATA_HOME/mneme, \
             which starts and stops automatically. 'mneme help mcp serve' shows the options of 'mneme mcp'.
             """,
+        // Each has a `commandName`, because deriving it by reflection would delay every hook.
         subcommands: [Serve.self, Install.self, Uninstall.self, Hook.self, Capture.self], defaultSubcommand: Serve.self)
 
     static let profileHelp: ArgumentHelp =
         "Tools to offer: agent has 6, core 7 and full 43; team and all add leases to core and full."
 
     struct Serve: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Run the MCP server on standard input and output.")
+        static let configuration = CommandConfiguration(
+            commandName: "serve", abstract: "Run the MCP server on standard input and output.")
 
         @Option(help: MCPCommand.profileHelp) var profile = ServerCapabilities.Profile.full
         @Option(help: "Default namespace of the agent profile. (default: name of the project)")

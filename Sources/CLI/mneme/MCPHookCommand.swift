@@ -13,7 +13,7 @@ extension MCPCommand {
     /// clients discard the prompt or show an error for each one.
     struct Hook: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Handle one lifecycle event of an MCP client.",
+            commandName: "hook", abstract: "Handle one lifecycle event of an MCP client.",
             discussion: "It reads the event from standard input. 'mneme mcp install --hooks' makes a client run it.")
 
         @Option(help: "The client that sends the event.") var client: AgentClient
@@ -68,8 +68,10 @@ extension MCPCommand {
         private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notices: [String]) {
             var (namespace, notices) = (server.namespace ?? "", [String?]())
             if server.namespace == nil {
+                async let described = Checkout()
                 let resolver = ProjectResolver(try server.destination(), options: server.client.options(agentID: nil))
-                let checkout = Checkout()
+                try await resolver.connect()
+                let checkout = await described
                 let project = try await resolver.project(of: checkout, to: .read)
                 namespace = project.namespace
                 if isStart { notices.append(try await resolver.notice(for: checkout, project)) }

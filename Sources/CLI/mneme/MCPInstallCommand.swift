@@ -62,7 +62,7 @@ extension MCPCommand {
 
     struct Install: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add Mneme to an MCP client's configuration.",
+            commandName: "install", abstract: "Add Mneme to an MCP client's configuration.",
             discussion: "A new entry gets the profile agent. An existing entry keeps whatever you do not give again.")
 
         @OptionGroup var target: Target
@@ -216,7 +216,7 @@ extension MCPCommand {
 
     struct Uninstall: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove Mneme and its hooks from an MCP client's configuration.")
+            commandName: "uninstall", abstract: "Remove Mneme and its hooks from an MCP client's configuration.")
 
         @OptionGroup var target: Target
 

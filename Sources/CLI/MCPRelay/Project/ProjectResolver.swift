@@ -34,6 +34,9 @@ public struct ProjectResolver: Sendable {
 
     init(_ link: NodeLink) { registry = ProjectRegistry(link: link) }
 
+    /// Opens the connection in advance, which a hook does while it waits for Git.
+    public func connect() async throws { _ = try await registry.link.request("/livez") }
+
     public func project(of checkout: Checkout, to intent: Intent) async throws -> Project {
         if let namespace = checkout.configuredNamespace {
             return Project(namespace: namespace, reason: "`git config mneme.project` names it")

@@ -17,6 +17,7 @@ struct Fact {
         "going forward", "rolled back", "went back", "pushed back", "shut down", "from today", "gave up", "has left",
         "rather than", "back to",
     ]
+    private static let phraseStarts = Set(changePhrases.map { String($0.prefix { $0 != " " }) })
 
     let row: Int64
     let memory: Memory
@@ -38,7 +39,9 @@ struct Fact {
             all.filter(Self.isContentWord).map { $0.utf8.count > 3 && $0.hasSuffix("s") ? String($0.dropLast()) : $0 })
         reportsChange =
             all.contains(where: Self.changeWords.contains)
-            || zip(all, all.dropFirst()).contains { Self.changePhrases.contains("\($0) \($1)") }
+            || zip(all, all.dropFirst()).contains {
+                Self.phraseStarts.contains($0) && Self.changePhrases.contains("\($0) \($1)")
+            }
     }
 
     func isLater(than other: Fact) -> Bool { (statedAt, row) > (other.statedAt, other.row) }
