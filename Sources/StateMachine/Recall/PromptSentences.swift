@@ -35,20 +35,27 @@ public struct PromptSentences: Sendable {
     /// The number of sentences that have a topic.
     public var count: Int { sentences.count }
 
+    /// Returns the words with which each memory begins, for `chosen`.
+    public static func words(of memories: [Memory]) -> [Set<String>] {
+        let segmenter = TextSegmenter()
+        return memories.map { memory in
+            let text = (memory.content + " " + memory.title).cut(toBytes: comparedBytes)
+            return Set(segmenter.words(of: text).map { String(decoding: $0, as: UTF8.self) })
+        }
+    }
+
     /// Returns the sentence that shares the most words with one of the memories, for its length, and the best other one
     /// that is a request. Among equals the later one wins, because a request usually follows its context.
     /// - Parameter count: Further sentences that share words are added up to this number.
-    public func chosen(by memories: [Memory], count: Int) -> [String] {
-        let segmenter = TextSegmenter()
+    public func chosen(by memories: [Set<String>], count: Int) -> [String] {
         var holders: [String: [Int]] = [:]
         for (index, sentence) in sentences.enumerated() {
             for form in sentence.terms.flatMap(\.forms) { holders[form, default: []].append(index) }
         }
         var best = [Int](repeating: 0, count: sentences.count)
-        for memory in memories {
-            let text = (memory.content + " " + memory.title).cut(toBytes: Self.comparedBytes)
+        for words in memories {
             var shared: [Int: Int] = [:]
-            for word in Set(segmenter.words(of: text).map { String(decoding: $0, as: UTF8.self) }) {
+            for word in words {
                 for index in holders[word] ?? [] { shared[index, default: 0] += 1 }
             }
             for (index, count) in shared { best[index] = max(best[index], count) }

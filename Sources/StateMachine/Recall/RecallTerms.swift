@@ -56,6 +56,11 @@ struct RecallTerms {
         for word in words where !known.contains(word) {
             var forms = forms(of: word)
             known.formUnion(forms)
+            // A word of ASCII letters is one token in all its forms.
+            if word.utf8.allSatisfy({ $0 >= 0x61 && $0 <= 0x7A }) {
+                terms.append(Term(word: word, forms: forms))
+                continue
+            }
             let parts = split(word).count
             if parts > 1 { compounds += 1 }
             if compounds > compoundsMax || parts > partsMax { forms.removeAll { split($0).count > 1 } }

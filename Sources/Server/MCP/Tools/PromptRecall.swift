@@ -19,8 +19,9 @@ enum PromptRecall {
             let hits = try await recall([(prompt.context, limit)], as: prompt, call)
             guard hits.isEmpty else { return hits }
         }
-        async let sample = call.operations.sample(
-            ofProject: prompt.namespace ?? "global", limit: sampleSize, call.caller)
+        let project = prompt.namespace ?? "global"
+        async let sample = PromptSentences.words(
+            of: call.operations.sample(ofProject: project, limit: sampleSize, call.caller))
         let sentences = PromptSentences(prompt.context)
         guard sentences.count > (size > wholeBytesMax ? 0 : 1) else { return [] }
         let isOrdinary = size > wholeBytesMax && size <= ordinaryBytesMax
@@ -38,6 +39,7 @@ enum PromptRecall {
         async let others = recall(Array(searches.dropFirst()), as: prompt, call)
         var query = prompt
         (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
+        query.limit = 2 * limit
         let found = try await call.operations.recall(query, touches: true, reranks: false, call.caller).value
         let hits = Array(found.hits.filter { $0.supersededBy == nil }.prefix(limit))
         return try await hits + others.filter { other in !hits.contains { $0.memory.id == other.memory.id } }

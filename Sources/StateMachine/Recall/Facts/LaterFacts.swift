@@ -121,7 +121,9 @@ struct LaterFacts {
     private mutating func neighbours(of own: Fact) throws(StoreError) -> [Neighbour] {
         if let known = knownNeighbours[own.row] { return known }
         let searchesMax = query.limit >= Self.longListMin ? Self.searchesMaxOfLongList : Self.searchesMax
-        guard knownNeighbours.count < (query.isPrompt == true ? searchesMax / 2 : searchesMax) else { return [] }
+        guard knownNeighbours.count < (query.isPrompt == true ? min(query.limit, searchesMax / 2) : searchesMax) else {
+            return []
+        }
         var found: [Neighbour] = []
         if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {
             var local = query
