@@ -51,7 +51,7 @@ extension MCPCommand {
                 else {
                     throw ToolError("\(directory) is gone, so its project and its store are unknown")
                 }
-                // With capture alone, no hook runs at the start. Nobody sees a message at the end of a session.
+                // With capture alone, no hook runs at the start. Clients show no message when a session ends.
                 if name == "Stop", let failure = captureFailure() { respond(to: name, with: nil, notices: [failure]) }
                 return try startCapture(of: Checkout.resolved(transcript, in: directory), server)
             }

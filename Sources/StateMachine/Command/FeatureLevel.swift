@@ -27,7 +27,7 @@ public enum FeatureLevel {
     public static let externalVectors: UInt16 = 11
     /// Level 12 adds fleets: shards that own subtrees, moves between them, and settings that hold on every shard.
     public static let fleet: UInt16 = 12
-    /// Level 13 corrects the rules where history, undo, erasure and policies meet.
+    /// Level 13 adds a total limit on history, and corrects the rules of undo, erasure, policies and `remember`.
     public static let historyFixes: UInt16 = 13
     /// The highest level that this build supports.
     public static let max = historyFixes

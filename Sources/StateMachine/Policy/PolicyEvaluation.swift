@@ -251,7 +251,7 @@ extension ApplyContext {
     }
 
     /// A policy does not deny an undo to its owners. They still wait for approval, unless the caller is the named
-    /// approver, whose request nobody could approve.
+    /// approver, who cannot approve their own request.
     private func mayUndo(despite decision: PolicyDecision, of policy: BoundPolicy) throws(StoreError) -> Bool {
         switch decision {
         case .allow: true

@@ -1,7 +1,7 @@
 /// Authorizes changes of `supersedes` links, from feature level 13 on. Such a link displaces its target in recall, so
 /// adding or removing one needs what a correction of the target needs.
 ///
-/// A link between two namespaces has no effect until a move joins its ends. Whoever moves the target has not chosen the
+/// A link between two namespaces has no effect until a move joins its ends. The target's mover did not create the
 /// link, so it is evaluated beforehand, as if the target were in the namespace of the source.
 extension ApplyContext {
     func evaluate(superseding memory: Memory) throws(StoreError) -> PolicyDecision {

@@ -1,4 +1,4 @@
-/// Finds the facts that may have replaced a hit, although nobody linked them.
+/// Finds the facts that may have replaced a hit, but have no `supersedes` link to it.
 ///
 /// A fact follows the most similar earlier fact of its namespace. Nothing is stored, so the guess covers old data, uses
 /// only rows that the caller may see, and needs no other shard. docs/internals/ranking.md gives the rules.
