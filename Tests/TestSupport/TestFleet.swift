@@ -113,7 +113,9 @@ final class TestFleet: @unchecked Sendable {
         }
         for name in names {
             let secret = [UInt8](repeating: 7, count: FleetState.secretBytes)
-            let state = FleetState(id: 1, secret: secret, shardName: name, shards: shards, map: map)
+            let state = FleetState(
+                id: 1, secret: secret, shardName: name, shards: shards, map: map,
+                isUpgraded: levels["s1", default: FeatureLevel.max] >= FeatureLevel.historyFixes)
             try await apply(.fleet(.enter(EnterFleetCommand(state))), on: name)
         }
     }

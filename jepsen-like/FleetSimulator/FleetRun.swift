@@ -157,7 +157,7 @@ public actor FleetRun {
         for shard in shards {
             let state = FleetState(
                 id: 1, secret: Array(repeating: 7, count: FleetState.secretBytes), shardName: shard.name,
-                shards: listed, map: FleetMap(root: Self.shardNames[0]))
+                shards: listed, map: FleetMap(root: Self.shardNames[0]), isUpgraded: true)
             let command = Command.fleet(.enter(EnterFleetCommand(state)))
             shard.catchUp(
                 to: shard.commit(CommandEnvelope(timeNanoseconds: scheduler.nanoseconds, command: command)).index)

@@ -33,9 +33,10 @@ public struct FleetState: Hashable, Sendable {
     var lastStrayItem: ItemKey?
     public internal(set) var recovery = ShardRecovery()
 
+    /// - Parameter isUpgraded: Whether the fleet is founded at feature level 13 or above.
     public init(
         id: UInt64, secret: [UInt8], shardName: String, shards: [Shard], map: FleetMap, settingsVersion: UInt64 = 0,
-        move: LocalMove? = nil
+        move: LocalMove? = nil, isUpgraded: Bool = false
     ) {
         self.id = id
         self.secret = secret
@@ -44,6 +45,7 @@ public struct FleetState: Hashable, Sendable {
         self.map = map
         self.settingsVersion = settingsVersion
         self.move = move
+        if isUpgraded { recovery.upgradedAfterMove = 0 }
     }
 
     public var isRoot: Bool { shardName == map.root }
@@ -60,6 +62,15 @@ public struct FleetState: Hashable, Sendable {
 
     public func shard(named name: String) -> Shard? { entry(named: name).flatMap { $0.isRemoved ? nil : $0 } }
     func entry(named name: String) -> Shard? { entries.first { $0.name == name } }
+
+    /// Returns the first state of an empty cluster that is to become the named shard.
+    public func firstState(of name: String) -> FleetState {
+        // A new root takes the settings from the other shards, and any other shard takes them from the root.
+        let sources = shards.filter { [name, $0.name].contains(map.root) }
+        var state = FleetState(id: id, secret: secret, shardName: name, shards: sources, map: map)
+        state.recovery.upgradedAfterMove = recovery.upgradedAfterMove
+        return state
+    }
 
     /// Adds or replaces an entry. If that makes another cluster this shard, the store is from a backup: a
     /// move in it is over, and it may have rows that have moved away since.

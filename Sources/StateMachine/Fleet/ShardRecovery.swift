@@ -8,8 +8,9 @@ public struct ShardRecovery: Hashable, Sendable {
     var takenInIndex: UInt64 = 0
     /// Whether the stray rows include writes that no other shard has, so that only an operator may have them removed.
     public internal(set) var keepsStrayRows = false
-    /// Whether all shards have reached feature level 13, so that the root stops serving when it is replaced.
-    public internal(set) var isRootUpgraded = false
+    /// The number of the last move that began before all shards had reached feature level 13, or nil until they have.
+    /// Only the root and the shards that joined later know it.
+    var upgradedAfterMove: UInt64?
     /// On the root, the epochs of the shards that own nothing and whose tombstones it has.
     public internal(set) var inheritedEpochs: [UInt64] = []
 
@@ -26,6 +27,9 @@ public struct ShardRecovery: Hashable, Sendable {
     /// The versions of the settings that came from merges, and not from an administrator.
     var mergedVersions: [ClosedRange<UInt64>] = []
 
+    /// Whether the root is known to stop serving when it is replaced.
+    public var isRootUpgraded: Bool { upgradedAfterMove != nil }
+
     /// Returns the version of the settings that a cluster must have before it may serve again, or 0.
     public func replacedVersion(of identity: UInt64) -> UInt64 { identity == replacedIdentity ? replacedVersion : 0 }
 
@@ -38,7 +42,7 @@ extension ShardRecovery: CommandBody {
         writer.fixed64(replacedIdentity)
         for number in [replacedVersion, takenInIndex, mapVersion, knownVersion, firstVersion] { writer.varint(number) }
         writer.byte(keepsStrayRows ? 1 : 0)
-        writer.byte(isRootUpgraded ? 1 : 0)
+        writer.varint(upgradedAfterMove.map { $0 &+ 1 } ?? 0)
         writer.varint(UInt64(inheritedEpochs.count))
         for epoch in inheritedEpochs { writer.varint(epoch) }
         writer.texts(awaited)
@@ -58,7 +62,8 @@ extension ShardRecovery: CommandBody {
         knownVersion = try reader.varint("known version")
         firstVersion = try reader.varint("first version")
         keepsStrayRows = try reader.bool("kept rows")
-        isRootUpgraded = try reader.bool("upgraded root")
+        let firstUpgradedMove = try reader.varint("first upgraded move")
+        upgradedAfterMove = firstUpgradedMove == 0 ? nil : firstUpgradedMove - 1
         for _ in 0..<(try reader.length("epochs", max: reader.remaining)) {
             inheritedEpochs.append(try reader.varint("epoch"))
         }

@@ -110,7 +110,7 @@ import Testing
         try await node.expect(200, "DELETE memories/doc-25")
     }
 
-    @Test(arguments: [(FeatureLevel.fleet, nil), (FeatureLevel.max, "us"), (FeatureLevel.max, "eu")])
+    @Test(arguments: [FeatureLevel.fleet, FeatureLevel.max], [nil, "us", "eu"])
     func `a new cluster under a removed name does not make a removed id a prefix`(
         level: UInt16, movedIn: String?
     ) async throws {
@@ -138,7 +138,37 @@ import Testing
             expectSame(root.fleetMap()?.owner(of: movedIn), "s2")
         }
         await node.expect(400, "DELETE memories/doc-2", by: nil)
+        for name in ["s1", "s3", "s4"] where fleet[name].service.featureLevel() == old {
+            try fleet[name].service.raise(to: FeatureLevel.max)
+        }
+        await root.recordRootUpgrade()
+        await node.expect(400, "DELETE memories/doc-2", by: nil)
         await node.expect(200, "DELETE memories/doc-25", by: nil)
+    }
+
+    @Test func `prefixes work after a shard has been emptied and used again since the upgrade`() async throws {
+        let fleet = try await TestFleet(shards: 2, levels: ["s1": FeatureLevel.fleet, "s2": FeatureLevel.fleet])
+        try await fleet.move("eu", to: "s2")
+        try await fleet.store(id: "doc-25", in: "eu")
+        for name in fleet.names { try fleet[name].service.raise(to: FeatureLevel.max) }
+        await fleet["s1"].operations.recordRootUpgrade()
+        for target in ["s1", "s2"] { try await fleet.move("eu", to: target) }
+        await fleet.node("s1").expect(200, "GET memories/doc-2", by: nil)
+    }
+
+    @Test func `an empty cluster needs force to replace a root that may run an earlier release`() async throws {
+        let fleet = try TestFleet(unjoined: 3, levels: ["s1": FeatureLevel.fleet])
+        await fleet.node("s1").expect(200, "POST /fleet/v1/init", "{'name':'s1','addresses':['s1']}", by: nil)
+        let root = fleet["s1"].operations
+        let identity = try await root.join(["http://s2"], as: "s2", key: nil)
+        _ = try await root.list("s2", identity, ["http://s2"], isReplacement: false, .fleet)
+        fleet.stop("s1")
+        let (node, replace) = (fleet.node("s2"), "POST /fleet/v1/shards/s1/replace")
+        let refusal = await node.expect(409, replace, "{'addresses':['s3'],'empty':true}", by: nil)
+        #expect(refusal.text.contains("--force"))
+        await fleet.node("s3").store(503, in: "us", by: nil)
+        await node.expect(200, replace, "{'addresses':['s3'],'force':true}", by: nil)
+        await fleet.node("s3").store(in: "us", by: nil)
     }
 
     @Test(arguments: [false, true])

@@ -52,7 +52,7 @@ final class Shards {
             let node = try SingleStore(identity: shard.identity, options: options)
             let state = FleetState(
                 id: 1, secret: Array(repeating: 7, count: FleetState.secretBytes), shardName: shard.name,
-                shards: listed, map: FleetMap(root: listed[0].name))
+                shards: listed, map: FleetMap(root: listed[0].name), isUpgraded: true)
             _ = try node.local.commit(
                 CommandEnvelope(timeNanoseconds: options.clockNanoseconds(), command: .fleet(.enter(.init(state)))))
             network.nodes.withLock { $0[shard.addresses[0]] = node }

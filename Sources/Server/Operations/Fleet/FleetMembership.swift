@@ -124,7 +124,8 @@ extension MemoryOperations {
         if let fleet = service.fleet(), fleet.isRoot, fleet.ownShard == root { return Stamped(value: 0) }
         let state = FleetState(
             id: options.random(), secret: SHA256Digest.of(Array(Credentials.generateSecret().utf8)), shardName: name,
-            shards: [root], map: FleetMap(root: name), settingsVersion: 1)
+            shards: [root], map: FleetMap(root: name), settingsVersion: 1,
+            isUpgraded: service.featureLevel() >= FeatureLevel.historyFixes)
         return try await submitCounting(.fleet(.enter(EnterFleetCommand(state))), caller, needs: .admin, at: now())
     }
 
@@ -173,12 +174,7 @@ extension MemoryOperations {
 
     /// Sends a cluster the fleet's secret and map, and returns its identity.
     func join(_ addresses: [String], as name: String, key: String?) async throws(OperationError) -> UInt64 {
-        let fleet = try requireFleet()
-        // A new root takes the settings from the other shards, and any other shard takes them from the root.
-        let shards = fleet.shards.filter { [name, $0.name].contains(fleet.map.root) }
-        let state = FleetState(
-            id: fleet.id, secret: fleet.secret, shardName: name, shards: shards,
-            map: fleet.map)
+        let state = try requireFleet().firstState(of: name)
         let limits = try await readEvenIfUnlisted("join") { reader throws(StoreError) in try reader.limitsCommand() }
         return try await ask(clusterAt: addresses, JoinCall(state: WireBytes(state.bytes), limits: limits), key: key)
     }

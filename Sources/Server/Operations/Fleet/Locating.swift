@@ -10,8 +10,12 @@ struct LocateCall: ShardCall {
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> IDMatches {
         try await operations.barrier(caller.consistency, caller)
-        if needsAllMoves == true, let fleet = operations.service.fleet(), fleet.recovery.mapVersion > 0 {
-            throw .possibleID(on: fleet.shardName)
+        if needsAllMoves == true, let fleet = operations.service.fleet() {
+            if fleet.recovery.mapVersion > 0 { throw .possibleID(on: fleet.shardName) }
+            let reused = try await operations.read("locate", caller) { (reader) throws(StoreError) in
+                try reader.possiblyReusedShardName()
+            }
+            if let shard = reused.value { throw .possibleID(on: shard) }
         }
         return try await operations.read("locate", caller, isSmall: true) { (reader) throws(StoreError) in
             try reader.matches(of: search, idempotencyKey: caller.idempotency?.key, caller: caller.effectiveAgentID)

@@ -233,7 +233,7 @@ extension MemoryOperations {
         let earlier = running.filter { !$0.value.isUpgraded }.keys.min()
         let isRehearsal = fleet.ownShard?.addresses == [Shard.unknownAddress]
         guard earlier != nil || !(fleet.recovery.isRootUpgraded || isRehearsal) else { return }
-        let cause = earlier.map { "shard '\($0)' runs" } ?? "this backup is from a fleet with"
+        let cause = earlier.map { "shard '\($0)' runs" } ?? "this fleet may have a node of"
         throw OperationError(
             .conflict(
                 "\(cause) an earlier release, so the former root could take writes that the fleet never sees; make "

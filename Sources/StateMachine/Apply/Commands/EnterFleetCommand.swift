@@ -20,7 +20,6 @@ public struct EnterFleetCommand: CommandDefinition {
         }
         var entered = state
         entered.adoptedPages = context.fleet.map { $0.adoptedPages + 1 } ?? 0
-        if state.isRoot, context.meta.has(.historyFixes) { entered.recovery.isRootUpgraded = true }
         try context.write(entered)
         return .counted(1)
     }

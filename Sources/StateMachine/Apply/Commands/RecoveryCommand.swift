@@ -92,7 +92,9 @@ public enum RecoveryCommand: CommandDefinition {
         case .inherited(let epoch):
             let others = Set(fleet.map.epochs.values).subtracting([epoch])
             fleet.recovery.inheritedEpochs = fleet.recovery.inheritedEpochs.filter(others.contains) + [epoch]
-        case .rootUpgraded: fleet.recovery.isRootUpgraded = true
+        case .rootUpgraded:
+            let lastMove = max(fleet.map.version, try context.database.move(nil)?.plan.number ?? 0)
+            fleet.recovery.upgradedAfterMove = fleet.recovery.upgradedAfterMove ?? lastMove
         case .becomeRoot(let root, let map):
             let isReplaced = fleet.recovery.replacedVersion(of: root.identity) > fleet.settingsVersion
             guard fleet.isRoot, isReplaced || fleet.ownShard?.identity != root.identity else { return .counted(0) }
@@ -128,7 +130,7 @@ public enum RecoveryCommand: CommandDefinition {
         var recovery = ShardRecovery()
         (recovery.takenInIndex, recovery.keepsStrayRows) = (context.index, fleet.recovery.keepsStrayRows)
         (recovery.awaited, recovery.unmerged) = (fleet.otherShardNames, fleet.otherShardNames)
-        recovery.isRootUpgraded = fleet.recovery.isRootUpgraded
+        recovery.upgradedAfterMove = fleet.recovery.upgradedAfterMove
         recovery.mapVersion = fleet.map.version
         recovery.knownVersion = fleet.settingsVersion
         // The time in microseconds lies above the versions of former roots, including those that no shard has reported.
