@@ -93,7 +93,7 @@ import Testing
         let old = FeatureLevel.fleet
         let node = try await MoveFixture(levels: ["s1": old, "s2": old, "s3": old])
         let fleet = node.fleet
-        try await fleet.place("eu", on: "s2")
+        try await fleet.move("eu", to: "s2")
         for id in ["doc-2", "doc-25"] { try await fleet.store(id: id, in: "eu") }
         try await node.expect(200, "DELETE memories/doc-2")
         try await fleet.move("eu", to: "s3")
@@ -162,12 +162,14 @@ import Testing
         let root = fleet["s1"].operations
         let identity = try await root.join(["http://s2"], as: "s2", key: nil)
         _ = try await root.list("s2", identity, ["http://s2"], isReplacement: false, .fleet)
-        fleet.stop("s1")
         let (node, replace) = (fleet.node("s2"), "POST /fleet/v1/shards/s1/replace")
+        let forced = "{'addresses':['s3'],'empty':true,'force':true}"
+        #expect(await node.expect(409, replace, forced, by: nil).text.contains("still responds"))
+        fleet.stop("s1")
         let refusal = await node.expect(409, replace, "{'addresses':['s3'],'empty':true}", by: nil)
         #expect(refusal.text.contains("--force"))
         await fleet.node("s3").store(503, in: "us", by: nil)
-        await node.expect(200, replace, "{'addresses':['s3'],'force':true}", by: nil)
+        #expect(await node.expect(200, replace, forced, by: nil).text.contains("lost all their data"))
         await fleet.node("s3").store(in: "us", by: nil)
     }
 

@@ -71,10 +71,8 @@ enum FleetRoutes {
             }
             warnings = try await call.operations.discardStrayRows(of: name, at: addresses, call.caller)
         } else if isEmpty {
-            if isForced {
-                throw APIFailure.badRequest("an empty cluster never replaces a running one; leave out force")
-            }
-            warnings = try await call.operations.replaceLostShard(name, at: addresses, key: key, call.caller)
+            warnings = try await call.operations.replaceLostShard(
+                name, at: addresses, key: key, isForced: isForced, call.caller)
         } else {
             guard key == nil else { throw APIFailure.badRequest("a restored cluster needs no key; leave it out") }
             warnings = try await call.operations.replaceShard(name, at: addresses, isForced: isForced, call.caller)

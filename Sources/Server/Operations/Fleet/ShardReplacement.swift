@@ -116,10 +116,12 @@ extension MemoryOperations {
     }
 
     /// Gives the place of a shard that is lost without a backup to an empty cluster.
-    /// - Parameter key: An administrator's key of that cluster, if it requires one.
+    /// - Parameters:
+    ///   - key: An administrator's key of that cluster, if it requires one.
+    ///   - isForced: Whether to replace a root that may not learn of it. A cluster that responds is never replaced.
     /// - Returns: Warnings, which name the subtrees that are empty now.
     public func replaceLostShard(
-        _ name: String, at given: [String], key: String?, _ caller: Caller
+        _ name: String, at given: [String], key: String?, isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
         let addresses = try Self.validated(name, given)
         try await authorizeAdmin(caller)
@@ -134,7 +136,7 @@ extension MemoryOperations {
                 .conflict("shard '\(name)' still responds; to keep its data, add the new cluster and move its subtrees")
             )
         }
-        if isRoot { return try await replaceLostRoot(name, at: addresses, key: key) }
+        if isRoot { return try await replaceLostRoot(name, at: addresses, key: key, isForced: isForced) }
         let wasAwaited = try requireFleet().recovery.awaited.contains(name)
         let cluster = try await probe(addresses, key: key)
         let settlement = try await settleMove(beforeReplacing: name, by: nil)
@@ -263,7 +265,7 @@ extension MemoryOperations {
 
     /// Makes an empty cluster a copy of the root that has only this shard's settings, and takes it in.
     private func replaceLostRoot(
-        _ name: String, at addresses: [String], key: String?
+        _ name: String, at addresses: [String], key: String?, isForced: Bool
     ) async throws(OperationError) -> Stamped<[String]> {
         // An earlier attempt may have made it that copy.
         if await ask(nodesOf: name, at: addresses, Self.briefDescription).isEmpty {
@@ -273,7 +275,7 @@ extension MemoryOperations {
         _ = try await describe(name, at: addresses)
         // This cluster may be a restored copy, which the new root would not find in order to take its keys.
         try await sendSettings(toRootAt: addresses)
-        let replaced = try await replaceRoot(ReplaceRootCall(addresses: addresses), as: .fleet)
+        let replaced = try await replaceRoot(ReplaceRootCall(addresses: addresses, isForced: isForced), as: .fleet)
         return replaced.with(["the namespaces that no other shard owns have lost all their data"] + replaced.value)
     }
 
