@@ -113,7 +113,7 @@ public struct ApprovalsWorkload: Workload {
         _ worker: inout Worker
     ) async {
         let refused: JSONValue = ["promise": promise, "expects": ["is_refused": true]]
-        await worker.writeStep("approve", vote(agent, on: deletion.pending), refused) {
+        await worker.writeStep("approve", vote(agent, on: deletion.pending), refused, isConflictRefusal: true) {
             ["is_refused": .bool($0["refused"] != nil)]
         }
         await worker.readStep("look", deletion.target, ["promise": promise, "expects": ["there": true]]) {

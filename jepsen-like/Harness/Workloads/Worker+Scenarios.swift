@@ -13,12 +13,14 @@ extension Worker {
     /// - Returns: The response body, or nil if the scenario must stop.
     @discardableResult
     mutating func writeStep(
-        _ function: String, _ request: ClientRequest, _ promise: JSONValue = .null,
+        _ function: String, _ request: ClientRequest, _ promise: JSONValue = .null, isConflictRefusal: Bool = false,
         summarize: (JSONValue) -> JSONValue = { _ in .null }
     ) async -> JSONValue? {
         let (sender, nodeIndex) = (self, nextNode())
         let result = await perform(function, promise, at: nodeIndex, summarize: summarize) { _ in
-            await sender.sendUntilKnown(request, from: nodeIndex).withRefusals
+            let result = await sender.sendUntilKnown(request, from: nodeIndex)
+            if isConflictRefusal, case .mismatch = result { return .ok(["refused": "409"], version: nil, index: nil) }
+            return result.withRefusals
         }
         guard case .ok(let body, _, _) = result else { return nil }
         return body
