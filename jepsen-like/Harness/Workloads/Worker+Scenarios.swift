@@ -9,6 +9,7 @@ extension Worker {
     /// Sends a write, and retries it until its outcome is known.
     /// - Parameters:
     ///   - promise: The expected result, which `KeptPromiseChecker` checks, or null for a setup step.
+    ///   - isConflictRefusal: Whether to record a 409 as a refusal, after which the scenario continues.
     ///   - summarize: Converts the response to the value that is recorded.
     /// - Returns: The response body, or nil if the scenario must stop.
     @discardableResult
