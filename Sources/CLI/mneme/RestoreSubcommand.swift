@@ -69,7 +69,15 @@ struct RestoreSubcommand: ParsableCommand {
         var status = stat()
         let exists = stat(source, &status) == 0
         let isBackup = source == BackupRestore.standardInput || (exists && status.st_mode & S_IFMT != S_IFDIR)
+        if !isBackup { try requireAccess(to: exists ? source + "/log" : source) }
         report(try isBackup ? restoreBackup() : restoreDirectory(exists: exists))
+    }
+
+    /// Throws if the path may exist but cannot be reached, so that it is not reported as missing.
+    private func requireAccess(to path: String) throws {
+        guard access(path, F_OK) != 0, errno != ENOENT else { return }
+        let reason = String(cString: strerror(errno))
+        throw ServeFailure(message: "cannot read \(path): \(reason)")
     }
 
     private func restoreBackup() throws -> DirectoryRestore.Outcome {

@@ -149,6 +149,18 @@ import Testing
         }
     }
 
+    /// A link to itself stands for a missing permission, which root would ignore.
+    @Test(arguments: ["old", "old/log"])
+    func `a source that cannot be reached is not reported as missing`(source: String) async throws {
+        try await ProcessFixture.run { fixture in
+            try fixture.makeDirectory("old")
+            try await fixture.expect(
+                1, "restore --from \(source) --data-dir new", before: "ln -s log old/log &&",
+                says: "cannot read old/log: Too many levels")
+            #expect(try fixture.names() == ["old"])
+        }
+    }
+
     @Test func `a backup with valid checksums is rejected if a table digest does not match`() async throws {
         try await ProcessFixture.run { fixture in
             try await fixture.startNode(1)
