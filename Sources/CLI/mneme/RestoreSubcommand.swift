@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Raft
 import RaftTCP
 import Server
@@ -76,7 +77,7 @@ struct RestoreSubcommand: ParsableCommand {
     /// Throws if the path may exist but cannot be reached, so that it is not reported as missing.
     private func requireAccess(to path: String) throws {
         guard access(path, F_OK) != 0, errno != ENOENT else { return }
-        let reason = String(cString: strerror(errno))
+        let reason = SystemText.error(errno)
         throw ServeFailure(message: "cannot read \(path): \(reason)")
     }
 

@@ -156,7 +156,7 @@ import Testing
             try fixture.makeDirectory("old")
             try await fixture.expect(
                 1, "restore --from \(source) --data-dir new", before: "ln -s log old/log &&",
-                says: "cannot read old/log: Too many levels")
+                says: "cannot read old/log: too many levels")
             #expect(try fixture.names() == ["old"])
         }
     }
