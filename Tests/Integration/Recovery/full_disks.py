@@ -100,6 +100,12 @@ def kept(node: Node) -> object:
         node.call("POST", "/api/v2/read", {"reads": [{"space": ["kept"], "key": "0-0"}]})["results"])
 
 
+def is_admitted(node: Node, path: str, body: object) -> bool:
+    status, text = request(node.port, "POST", path, body)
+    assert status < 300 or (status == 503 and "nearly full" in text), (status, text)
+    return status < 300
+
+
 def check_renewal(node: Node) -> None:
     def expiry() -> str:
         body = {"reads": [{"space": ["session"], "key": "open", "renew": True}]}
@@ -151,7 +157,12 @@ def check(cluster: Cluster, case: str, restarts: bool) -> None:
         cluster.run(*command.replace("NAME", "filler").split())
     for node in cluster.nodes:
         assert kept(node) == expected
-        node.call("POST", *records(1, 1_000_000, "later")(node.port))
+        later = records(1, 1_000_000, "later")(node.port)
+        if kind == "records":
+            # The erasure is rewriting the database, and its copy cannot use the free pages of the old file.
+            until("writes resume", lambda: is_admitted(node, *later), 10)
+        else:
+            node.call("POST", *later)
     assert ("earlier text" in cluster.run("history", edited, "--json")) == (kind != "history")
     # A backup needs the space back in the file system, as does the end of an erasure.
     for node in cluster.nodes:
