@@ -66,10 +66,15 @@ extension ApplyContext {
 
 extension StoreReader {
     /// Returns the outcome that is kept under a caller's idempotency key, whatever its request was.
+    ///
+    /// A hidden one does not count, because the cleanup after a move may remove it before a retry is applied.
     func keptOutcome(key: String, of caller: String?) throws(StoreError) -> Outcome? {
         let owned = "\(key)\n\(Idempotency.owner(caller ?? ""))"
-        let sql = "SELECT outcome FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1"
-        guard let bytes = try database.row(sql, [.text(owned), .text(key)], { $0.blob(0) }) else { return nil }
+        let column = fleet?.hidesRows == true ? "namespace" : "NULL"
+        let sql = "SELECT outcome, \(column) FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1"
+        let found = try database.row(sql, [.text(owned), .text(key)]) { ($0.blob(0), $0.optionalText(1)) }
+        guard let (bytes, namespace) = found else { return nil }
+        if let namespace, fleet?.owns(namespace) == false { return nil }
         do throws(CodecError) { return try OutcomeCodec.decode(bytes) } catch {
             throw StoreError(doing: "read a stored outcome", message: "\(error)")
         }

@@ -127,6 +127,7 @@ extension MemoryOperations {
     func checkOwnership(of outcome: Outcome, _ caller: Caller) throws(OperationError) {
         if case .refused(.frozen, _) = outcome { throw OperationError(.moving) }
         if caller.routing.routedEpoch != nil, outcome.foundNothing { try requireSameEpoch(caller) }
+        if caller.routing.hasKeptOutcome, case .refused(.fleetConflict, _) = outcome { try requireSameEpoch(caller) }
         guard case .refused(.elsewhere, let owner) = outcome else { return }
         guard caller.routing.routedEpoch != nil, let shardName else { throw .elsewhere(owner) }
         try requireSameEpoch(caller)
