@@ -26,6 +26,7 @@ final class LocalService: MemoryService {
         var queuedTouches: [(ids: [String], recaller: RecallCaller)] = []
         var submitted: [CommandEnvelope] = []
         var afterBarrier: (@Sendable () async -> Void)?
+        var beforeSubmit: (@Sendable () async -> Void)?
     }
     /// If set, the state of an entry whose rows are not readable yet.
     let publishedFleet = Mutex<FleetState?>(nil)
@@ -61,7 +62,8 @@ final class LocalService: MemoryService {
     func submit(
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> Committed {
-        try state.withLock { state throws(ServiceError) in
+        await state.withLock { $0.beforeSubmit.take() }?()
+        return try state.withLock { state throws(ServiceError) in
             if let failure = state.submitFailure, index >= state.failingFromIndex { throw failure }
             state.submitted.append(envelope)
             if let failure = state.readFailureAfterWrite.take() { state.readFailure = failure }
@@ -149,6 +151,8 @@ final class LocalService: MemoryService {
     var submitted: [CommandEnvelope] { state.withLock { $0.submitted } }
     /// Runs `body` once, after the next read barrier and before the read that follows it.
     func interpose(_ body: @escaping @Sendable () async -> Void) { state.withLock { $0.afterBarrier = body } }
+    /// Runs `body` once, before the next proposal reaches the log.
+    func delayProposal(until body: (@Sendable () async -> Void)?) { state.withLock { $0.beforeSubmit = body } }
     /// Gives the cluster one member for each of these regions.
     func locateMembers(in regions: [String?]) {
         let members = zip(UInt64(1)..., regions).map { id, region in

@@ -68,8 +68,8 @@ public struct OperationError: Error, Sendable, CustomStringConvertible, Codable 
     var ownerSeconds: Int?
     /// For `.elsewhere` and `.moving`: the wait that the next attempt continues.
     var leaseWait: LeaseWait?
-    /// For a write that was refused because it spans shards: those shards.
-    var involvedShards: [String]?
+    /// Set if a write with an idempotency key was refused because it spans shards.
+    var possibleRetry: PossibleRetry?
 
     /// The text for logs. Interfaces build their responses from `reason` instead.
     public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }

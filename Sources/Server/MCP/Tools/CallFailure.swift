@@ -5,7 +5,7 @@ import Operations
 public struct CallFailure: Error, Sendable, CustomStringConvertible {
     public var description: String
     var outcome = MCPHeaders.Outcome.answered
-    /// The error, if it only says that the call must run again or on another shard.
+    /// The error, if the call may have to run again or on another shard.
     var routing: OperationError?
 
     /// `mneme mcp` recognizes this failure by its text, which is all that a tool result carries.
@@ -42,9 +42,9 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
         case .severalShards(let shards): self.init(OperationError.text(severalShards: shards, offersHeader: false))
         case .elsewhere, .moving:
             self.init(OperationError.movingText, outcome: .unavailable)
-            routing = error as? OperationError
         case .service(let error): self.init(service: error)
         }
+        if let error = error as? OperationError, error.needsRouting || error.mayBeRetry { routing = error }
     }
 
     private init(service error: ServiceError) {

@@ -3,6 +3,8 @@
 /// Asks a shard what it has under some ids.
 struct LocateCall: ShardCall {
     static let name = "locate"
+    /// Asks only whether the shard keeps an outcome under the caller's idempotency key.
+    static let outcomeOnly = LocateCall(search: IDSearch(.live, []))
 
     var search: IDSearch
     /// Whether to fail if a former cluster of the shard may have known the id.
@@ -124,7 +126,7 @@ extension MemoryOperations {
         guard shards.count <= 1 else {
             try await barrier(caller.consistency, caller)
             guard fleetMap()?.version == map.version else { throw OperationError(.moving) }
-            throw .acrossShards(shards)
+            throw .acrossShards(shards, caller)
         }
         if let shard = shards.first, shard != fleet.shardName { throw .elsewhere(shard, taking: seconds) }
         if let namespace { try requireWriter(of: [namespace], caller) }
@@ -156,14 +158,16 @@ extension MemoryOperations {
         try survey.requireAllAnswers()
     }
 
-    /// Returns the one of these shards that keeps the outcome of an earlier attempt of the request.
-    func shardWithOutcome(among shards: [String], _ caller: Caller) async throws(OperationError) -> String? {
-        guard caller.idempotency != nil, !caller.routing.hasKeptOutcome, let map = fleetMap() else { return nil }
-        let call = LocateCall(search: IDSearch(.live, []))
-        let calls = Dictionary(uniqueKeysWithValues: shards.map { ($0, call) })
-        var survey = Survey(search: call.search, map: map)
-        for part in await ask(each: calls, as: { _ in caller }) { _ = survey.add(part) }
+    /// Returns the shard that keeps the outcome of an earlier attempt of the request.
+    func shardWithOutcome(of retry: PossibleRetry, _ caller: Caller) async throws(OperationError) -> String? {
+        guard !caller.routing.hasKeptOutcome, let map = fleetMap() else { return nil }
+        var writer = caller.claiming(retry.claim)
+        writer.idempotency = Idempotency(key: retry.key, requestDigest: [])
+        let calls = Dictionary(uniqueKeysWithValues: retry.shards.map { ($0, LocateCall.outcomeOnly) })
+        var survey = Survey(search: LocateCall.outcomeOnly.search, map: map)
+        for part in await ask(each: calls, as: { [writer] _ in writer }) { _ = survey.add(part) }
         try survey.requireEpochsOfMap()
+        guard fleetMap()?.version == map.version else { throw OperationError(.moving) }
         if let shardName, survey.answers[shardName]?.hasOutcome == true { return shardName }
         if let keeper = survey.keeperOfOutcome { return keeper }
         try survey.requireAllAnswers()
@@ -177,7 +181,8 @@ extension MemoryOperations {
         if caller.routing.confinedShard != nil { return [fleet.shardName] }
         // No barrier is needed to find rows: if they have just left, the epoch has changed and the request runs again.
         var local = search
-        local.allowsPrefix = search.allowsPrefix && caller.isForwarded
+        // A retry may have been forwarded for its outcome, and not for the memory that its prefix matches now.
+        local.allowsPrefix = search.allowsPrefix && caller.isForwarded && caller.idempotency == nil
         let isBrief = !local.allowsPrefix && search.ids.count <= 2
         let found = try await read("locate", caller, isBrief: isBrief) { [local] (reader) throws(StoreError) in
             try reader.matches(of: local, idempotencyKey: nil, caller: nil)

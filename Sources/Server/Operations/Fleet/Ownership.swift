@@ -36,7 +36,7 @@ extension MemoryOperations {
         guard let fleet = service.fleet(), !caller.routing.hasKeptOutcome else { return }
         let (namespaces, map) = (namespaces(), newestMap(of: fleet))
         let owners = Set(namespaces.map(map.owner))
-        guard owners.count <= 1 else { throw .acrossShards(owners) }
+        guard owners.count <= 1 else { throw .acrossShards(owners, caller) }
         if let owner = owners.first, owner != fleet.shardName { throw .elsewhere(owner, taking: seconds) }
         guard namespaces.allSatisfy({ fleet.ownership(of: $0) == .owned }) else { throw OperationError(.moving) }
     }
@@ -50,7 +50,7 @@ extension MemoryOperations {
         let spaces = selections.filter { !$0.isPrefix }.map(\.space.namespace)
         let below = selections.filter(\.isPrefix).flatMap { caller.owners(within: ShardReach($0), in: map) }
         let owners = Set(spaces.map(map.owner) + below)
-        guard owners.count <= 1 else { throw .acrossShards(owners) }
+        guard owners.count <= 1 else { throw .acrossShards(owners, caller) }
         if let owner = owners.first, owner != fleet.shardName { throw .elsewhere(owner) }
         guard map.epoch(of: fleet.shardName) == fleet.epoch else { throw OperationError(.moving) }
         try requireWriter(of: spaces, caller)
@@ -102,7 +102,7 @@ extension MemoryOperations {
         guard let lease = caller.leases.first, let fleet = service.fleet(), !fleet.owns(lease.name) else { return }
         if caller.routing.hasKeptOutcome { return }
         try requireSameEpoch(caller)
-        throw .acrossShards([fleet.shardName, fleet.map.owner(of: lease.name)])
+        throw .acrossShards([fleet.shardName, fleet.map.owner(of: lease.name)], caller)
     }
 
     /// Throws in a fleet, for the protocol that exchanges whole stores.
@@ -127,23 +127,34 @@ extension MemoryOperations {
     func checkOwnership(of outcome: Outcome, _ caller: Caller) throws(OperationError) {
         if case .refused(.frozen, _) = outcome { throw OperationError(.moving) }
         if caller.routing.routedEpoch != nil, outcome.foundNothing { try requireSameEpoch(caller) }
-        if caller.routing.hasKeptOutcome, case .refused(.fleetConflict, _) = outcome { try requireSameEpoch(caller) }
+        // The move that divided the write may have taken the outcome of an earlier attempt with it.
+        if case .refused(.fleetConflict, _) = outcome { try requireSameEpoch(caller) }
         guard case .refused(.elsewhere, let owner) = outcome else { return }
         guard caller.routing.routedEpoch != nil, let shardName else { throw .elsewhere(owner) }
         try requireSameEpoch(caller)
-        throw .acrossShards([shardName, owner])
+        throw .acrossShards([shardName, owner], caller)
     }
 }
 
+/// Where to look for the outcome of an earlier attempt. Routing cannot see a key or an agent id in a request's body.
+struct PossibleRetry: Codable, Sendable {
+    var shards: Set<String>
+    var key: String
+    var claim: String?
+}
+
 extension OperationError {
+    /// Whether the refused write may have succeeded before a move, which routing finds out.
+    public var mayBeRetry: Bool { possibleRetry != nil }
+
     /// The refusal of a write that would need a transaction across logs.
-    static func acrossShards(_ shards: Set<String>) -> OperationError {
+    static func acrossShards(_ shards: Set<String>, _ caller: Caller) -> OperationError {
         let names = shards.sorted().map { "'\($0)'" }.joined(separator: " and ")
         var error = OperationError(
             .conflict(
                 "this write involves the shards \(names), but one write can use only one shard, so this attempt "
                     + "wrote nothing; split it, or bring the namespaces together with 'mneme fleet move'"))
-        error.involvedShards = shards.sorted()
+        error.possibleRetry = caller.idempotency.map { PossibleRetry(shards: shards, key: $0.key, claim: caller.claim) }
         return error
     }
 

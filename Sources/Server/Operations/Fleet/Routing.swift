@@ -83,7 +83,7 @@ extension MemoryOperations {
                     deadline = wait.deadline + .milliseconds(stepMilliseconds(caller))
                 }
                 if let response = try await redirect(after: error, attempt, request) { return .response(response) }
-            } catch let error as OperationError where error.involvedShards != nil {
+            } catch let error as OperationError where error.mayBeRetry {
                 // Under a newer map, another shard may keep the outcome of an earlier attempt.
                 guard fleetMap()?.version != version || hasMoved(during: attempt) else { throw error }
             } catch {
@@ -101,13 +101,12 @@ extension MemoryOperations {
     private func run<Value>(
         _ caller: Caller, _ request: () -> ShardRequest, _ here: (Caller) async throws -> Value
     ) async throws -> Routed<Value> {
-        if caller.routing.hasKeptOutcome {
-            // The outcome may have moved since the sender found it here.
-            let found = try await LocateCall(search: IDSearch(.live, [])).run(on: self, as: caller)
-            guard found.hasOutcome else { throw OperationError(.moving) }
+        // The outcome may have moved since the sender found it here.
+        if caller.routing.hasKeptOutcome, caller.routing.senderMapVersion ?? 0 < caller.routing.routedEpoch ?? 0 {
+            throw OperationError(.moving)
         }
         do { return .here(try await here(caller)) } catch let error as OperationError {
-            guard let shards = error.involvedShards, let keeper = try await shardWithOutcome(among: shards, caller)
+            guard let write = error.possibleRetry, let keeper = try await shardWithOutcome(of: write, caller)
             else { throw error }
             var retry = caller
             retry.routing.hasKeptOutcome = true
