@@ -88,8 +88,10 @@ public final class MCPHandler: Sendable {
         do {
             return .json(200, capabilities.reply(to: request, try await result(of: request, capabilities, caller)))
         } catch let failure as CallFailure {
-            if let routing = failure.routing { throw routing }
-            throw failure
+            guard var error = failure.routing else { throw failure }
+            // The client sees this refusal unless routing finds an earlier outcome, so it keeps the tool's warnings.
+            if error.mayBeRetry { error.reason = .conflict(failure.description) }
+            throw error
         }
     }
 

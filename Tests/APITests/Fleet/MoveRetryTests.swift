@@ -25,7 +25,7 @@ import Testing
             let (fleet, send) = (node.fleet, try await prepare(node))
             let first = await send(fleet["s1"])
             try #require(first.status == 200, "\(first.text)")
-            try await fleet.store(id: "doc-2", in: "world")
+            try await fleet.store(id: "document-2", in: "world")
             try await fleet.move("us", to: "s3")
             var mover = TestMover(fleet)
             try await mover.begin("eu", to: "s2")
@@ -45,7 +45,7 @@ import Testing
             fleet.network.intercept(nil)
             fleet["s1"].service.delayProposal(until: nil)
             #expect(retry.text == first.text, "turn \(turn)")
-            #expect(await node.call("GET memories/doc-2").status == 200, "turn \(turn)")
+            #expect(await node.call("GET memories/document-2").status == 200, "turn \(turn)")
             if messages.value.load(ordering: .relaxed) < turn { return }
         }
     }
@@ -66,8 +66,8 @@ import Testing
     @Test(arguments: ["s1", "s3"])
     func `a repeated delete spares a newer memory with its prefix`(entry: String) async throws {
         try await expectFirstOutcome(from: .sealed, through: entry) { node in
-            try await node.fleet.store(id: "doc-1", in: "eu")
-            return { await $0.send("DELETE", "/api/v1/memories/doc", headers: Self.headers) }
+            try await node.fleet.store(id: "document-1", in: "eu")
+            return { await $0.send("DELETE", "/api/v1/memories/document", headers: Self.headers) }
         }
     }
 
@@ -75,6 +75,14 @@ import Testing
     func `a write that already spans shards gets its first outcome`(phase: LocalMove.Phase, entry: String) async throws
     {
         try await expectFirstOutcome(from: phase, through: entry) { _ in append(to: "eu", "us", "world") }
+    }
+
+    @Test func `a repeated forget spares a newer memory with its prefix`() async throws {
+        try await expectFirstOutcome(from: .sealed, through: "s1") { node in
+            try await node.fleet.store(id: "document-1", in: "eu")
+            let call = "'name':'forget','arguments':{'id':'document','idempotency_key':'once'}"
+            return { await KeyedNode($0).rpc("tools/call", call, profile: "agent", by: nil) }
+        }
     }
 
     @Test func `a write that the move divides gets its first outcome`() async throws {
@@ -89,7 +97,7 @@ import Testing
         let memory = "'title':'t','content':'c','namespace':'world','agent_id':'ann'"
         func send(key: String) async -> String {
             if isTool {
-                let arguments = "{\(memory),'lease':'\(lease)','idempotency_key':'\(key)'}"
+                let arguments = "{\(memory),'lease':'\(lease)','idempotency_key':'\(key)','colour':1}"
                 return await client.rpc("tools/call", "'name':'memory_store','arguments':\(arguments)", by: nil).text
             }
             let guarded = client.with("if-lease", lease).with("idempotency-key", key)
@@ -98,6 +106,7 @@ import Testing
         let first = await send(key: "once")
         try await node.fleet.move(moved, to: "s2")
         expectSame(await send(key: "once"), first)
-        #expect(await send(key: "new").contains("involves the shards"))
+        let refusal = await send(key: "new")
+        #expect(refusal.contains("involves the shards") && refusal.contains("colour") == isTool)
     }
 }

@@ -114,9 +114,9 @@ enum MemoryTools {
         "Make a memory permanent, or copy it to an ancestor namespace so that more agents find it.",
         [.id, .text("to_namespace", "Copy it there; the tier is kept."), .claimant]
     ) { call in
-        var (id, target) = (try call.requiredName("id"), call.name("to_namespace"))
-        if target != nil { id = try await call.operations.memory(id: id, call.caller).value.memory.id }
-        switch try await call.operations.promote(id: id, toNamespace: target, call.claimant).value {
+        let (given, target) = (try call.requiredName("id"), call.name("to_namespace"))
+        let id = target == nil ? given : try await call.operations.memory(id: given, call.caller).value.memory.id
+        switch try await call.operations.promote(id: given, toNamespace: target, call.claimant).value {
         case .waitsForApproval(let id, let memoryID): return pendingJSON(.promote, id, memoryID)
         case .done(let promoted):
             guard let target else {

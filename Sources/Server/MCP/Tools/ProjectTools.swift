@@ -200,8 +200,9 @@ enum ProjectTools {
         let id = try await memoryID(of: call)
         let found = try await find(id, call)
         let corrected = try await correctedMemories(by: found, call)
+        let target = try await call.operations.isRetryInFleet(call.caller) ? id : found?.memory.id ?? id
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
-        switch try await call.operations.forget(id: found?.memory.id ?? id, call.caller).value {
+        switch try await call.operations.forget(id: target, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
         }

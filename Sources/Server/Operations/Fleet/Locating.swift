@@ -158,6 +158,15 @@ extension MemoryOperations {
         try survey.requireAllAnswers()
     }
 
+    /// Whether this shard keeps an outcome for the request. Its command must then leave an id prefix unresolved: the
+    /// outcome may move to another shard before apply, and the prefix may match a newer memory.
+    public func isRetryInFleet(_ caller: Caller) async throws(OperationError) -> Bool {
+        guard isInFleet, caller.idempotency != nil else { return false }
+        let found = try await LocateCall.outcomeOnly.run(on: self, as: caller)
+        try requireSameEpoch(caller)
+        return found.hasOutcome
+    }
+
     /// Returns the shard that keeps the outcome of an earlier attempt of the request.
     func shardWithOutcome(of retry: PossibleRetry, _ caller: Caller) async throws(OperationError) -> String? {
         guard !caller.routing.hasKeptOutcome, let map = fleetMap() else { return nil }

@@ -88,8 +88,9 @@ extension MemoryOperations {
         if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, DerivedTitle.isTitle(of: old) {
             (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
         }
+        let target = try await isRetryInFleet(caller.afterBarrier) ? id : old.id
         let committed = try await submit(
-            .correct(CorrectCommand(id: old.id, store: store, caller: agentID)), caller, at: now,
+            .correct(CorrectCommand(id: target, store: store, caller: agentID)), caller, at: now,
             commandOptions: commandOptions)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
         var warnings = TextWarnings.all(for: sent, storedAs: memory.content, id: memory.id)

@@ -126,10 +126,7 @@ extension MemoryOperations {
     private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
         try caller.authorize(.write)
         if IDGenerator.isFullID(id) { return WriteTarget(id: id) }
-        // A retry's outcome may move to another shard before apply, and its prefix may match a newer memory.
-        if isInFleet, caller.idempotency != nil, try await LocateCall.outcomeOnly.run(on: self, as: caller).hasOutcome {
-            return WriteTarget(id: id)
-        }
+        if try await isRetryInFleet(caller) { return WriteTarget(id: id) }
         let found = try await lookup(id, caller)
         do { return WriteTarget(id: try Self.single(found, id).id) } catch {
             guard caller.idempotency != nil else { throw error }
