@@ -45,13 +45,7 @@ public struct IDMatches: Codable, Sendable {
 
 extension Outcome {
     /// Whether the command changed nothing because the rows that it named were absent.
-    public var foundNothing: Bool {
-        switch self {
-        case .notFound, .counted(0), .refused(.memoryMissing, _), .refused(.pendingMissing, _): true
-        case .archived(let archived, _): archived.isEmpty
-        default: false
-        }
-    }
+    public var foundNothing: Bool { isAbsence || self == .counted(0) }
 }
 
 extension StoreReader {

@@ -17,15 +17,20 @@ import Testing
     /// Sends a write, and repeats it during a move of `eu`. In turn 0 the move ends just before the source proposes the
     /// retry, and in turn N just before the retry's Nth message between shards.
     private func expectFirstOutcome(
-        from phase: LocalMove.Phase, through entry: String,
+        from phase: LocalMove.Phase, through entry: String, deleting id: String? = nil,
         of prepare: (MoveFixture) async throws -> (APIFixture) async -> APIResponse
     ) async throws {
         for turn in 0... {
             let node = try await MoveFixture()
             let (fleet, send) = (node.fleet, try await prepare(node))
             let first = await send(fleet["s1"])
-            try #require(first.status == 200, "\(first.text)")
-            try await fleet.store(id: "document-2", in: "world")
+            try #require(first.status < 300 && !first.text.contains("isError"), "\(first.text)")
+            if let id { _ = await node.call("DELETE memories/\(id)") }
+            var newer: [String: String] = [:]
+            for id in ["document-2", PrefixWrite.newerID] {
+                try await fleet.store(id: id, in: "world")
+                newer[id] = await node.call("GET memories/\(id)").text
+            }
             try await fleet.move("us", to: "s3")
             var mover = TestMover(fleet)
             try await mover.begin("eu", to: "s2")
@@ -44,8 +49,14 @@ import Testing
             let retry = await send(fleet[entry])
             fleet.network.intercept(nil)
             fleet["s1"].service.delayProposal(until: nil)
-            #expect(retry.text == first.text, "turn \(turn)")
-            #expect(await node.call("GET memories/document-2").status == 200, "turn \(turn)")
+            if let erasure = try JSONValue.parse(first.body)["erasure"] {
+                // The list of erasures stays on the source, which may also count the retry as a new erasure.
+                let expected = retry.status == 202 ? PrefixWrite.firstID : "started erasure \(erasure.text),"
+                #expect(retry.text.contains(expected), "turn \(turn)")
+            } else {
+                try #require(PrefixWrite.outcome(of: retry) == PrefixWrite.outcome(of: first), "turn \(turn)")
+            }
+            for (id, text) in newer { #expect(await node.call("GET memories/\(id)").text == text, "turn \(turn)") }
             if messages.value.load(ordering: .relaxed) < turn { return }
         }
     }
@@ -77,12 +88,53 @@ import Testing
         try await expectFirstOutcome(from: phase, through: entry) { _ in append(to: "eu", "us", "world") }
     }
 
-    @Test func `a repeated forget spares a newer memory with its prefix`() async throws {
-        try await expectFirstOutcome(from: .sealed, through: "s1") { node in
-            try await node.fleet.store(id: "document-1", in: "eu")
-            let call = "'name':'forget','arguments':{'id':'document','idempotency_key':'once'}"
-            return { await KeyedNode($0).rpc("tools/call", call, profile: "agent", by: nil) }
+    @Test(arguments: PrefixWrite.allCases, [nil, PrefixWrite.firstID])
+    func `no repeated write reaches a newer memory with its prefix`(write: PrefixWrite, deleted: String?) async throws {
+        // A write that names a frozen namespace would wait for the move.
+        let phase: LocalMove.Phase = write == .promoteTool ? .staging : .sealed
+        try await expectFirstOutcome(from: phase, through: "s1", deleting: deleted) {
+            try await write.prepare(on: $0.fleet.node("s1"))
         }
+    }
+
+    @Test(arguments: PrefixWrite.allCases, [PrefixWrite.prefix, PrefixWrite.firstID])
+    func `a write follows a memory that moves before it is proposed`(write: PrefixWrite, id: String) async throws {
+        let node = try await MoveFixture()
+        let (fleet, send) = (node.fleet, try await write.prepare(as: id, on: node.fleet.node("s1")))
+        let before = await node.call("GET memories/\(PrefixWrite.firstID)").text
+        fleet["s1"].service.delayProposal {
+            do { try await fleet.move("eu", to: "s2") } catch { Issue.record(error) }
+        }
+        let response = await send(fleet["s1"])
+        #expect(response.status < 300 && !response.text.contains("isError"), "\(response.text)")
+        #expect(await node.call("GET memories/\(PrefixWrite.firstID)").text != before)
+    }
+
+    @Test func `an erasure that cannot follow a move is completed by its retry`() async throws {
+        let node = try await MoveFixture()
+        let (fleet, send) = (node.fleet, try await PrefixWrite.erase.prepare(on: node.fleet.node("s1")))
+        fleet["s1"].service.delayProposal {
+            do { try await fleet.move("eu", to: "s2") } catch { Issue.record(error) }
+            fleet.network.intercept { _, _ in .refused }
+        }
+        let response = await send(fleet["s1"])
+        #expect(response.status == 503 && response.text.contains("erase the memory again"), "\(response.text)")
+        fleet.network.intercept(nil)
+        #expect(await send(fleet["s1"]).status == 202)
+        #expect(try node.column("SELECT id FROM memories", on: "s2").isEmpty)
+    }
+
+    @Test(arguments: [false, true])
+    func `an erasure follows a memory that moves before it is proposed`(isDeleted: Bool) async throws {
+        let node = try await MoveFixture()
+        let (fleet, id) = (node.fleet, try await node.store("note", in: "eu"))
+        if isDeleted { try await node.expect(200, "DELETE memories/\(id)") }
+        fleet["s1"].service.delayProposal {
+            do { try await fleet.move("eu", to: "s2") } catch { Issue.record(error) }
+        }
+        try await node.expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
+        #expect(await !node.call("GET /api/v2/memories/\(id)/history").text.contains("lantern"))
+        #expect(try node.column("SELECT id FROM erasures", on: "s2") == [id])
     }
 
     @Test func `a write that the move divides gets its first outcome`() async throws {

@@ -115,12 +115,18 @@ enum MemoryTools {
         [.id, .text("to_namespace", "Copy it there; the tier is kept."), .claimant]
     ) { call in
         let (given, target) = (try call.requiredName("id"), call.name("to_namespace"))
-        let id = target == nil ? given : try await call.operations.memory(id: given, call.caller).value.memory.id
+        let source = target == nil ? nil : try await call.find(given)
+        let isRetry = source == nil ? false : try await call.operations.isRetry(call.claimant.afterBarrier)
         switch try await call.operations.promote(id: given, toNamespace: target, call.claimant).value {
         case .waitsForApproval(let id, let memoryID): return pendingJSON(.promote, id, memoryID)
         case .done(let promoted):
             guard let target else {
                 return ["id": .string(promoted), "mode": "tier", "promoted": true, "tier": "long"]
+            }
+            // The prefix of a retry may match a newer memory, which has no link from the copy.
+            var id = given
+            if let source, !isRetry || source.links.contains(where: { $0.sourceID == promoted }) {
+                id = source.memory.id
             }
             return [
                 "clone_id": .string(promoted), "mode": "vertical", "promoted": true, "source_id": .string(id),

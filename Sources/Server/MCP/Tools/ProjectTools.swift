@@ -145,7 +145,7 @@ enum ProjectTools {
         var correction = CorrectionInput(content: MemoryOperations.withoutBlankEnds(try call.requiredText("text")))
         (correction.tier, correction.source) = (.long, "claude")
         if pins { correction.priority = RememberCommand.pinnedPriority }
-        if let old = try await find(id, call)?.memory {
+        if let old = try await call.find(id)?.memory {
             if let own = call.project, sharedParent(of: own) == old.namespace, namespace != old.namespace {
                 throw CallFailure(
                     "\(id) is shared with another project, which would see the new text; remember the new fact "
@@ -179,7 +179,7 @@ enum ProjectTools {
 
     private static func successor(of memory: Memory, _ call: ToolCall) async throws -> Memory? {
         guard let id = try await call.operations.successor(of: memory, call.caller.afterBarrier) else { return nil }
-        return try await find(id, call)?.memory
+        return try await call.find(id)?.memory
     }
 
     /// Returns `shop` for the project `shop/@acme.5d01c7`. It holds what two projects wrote before they were separated.
@@ -198,9 +198,9 @@ enum ProjectTools {
         "forget", .replaces, "Remove one memory. The user can undo this.", [idArgument]
     ) { call in
         let id = try await memoryID(of: call)
-        let found = try await find(id, call)
+        let found = try await call.find(id)
         let corrected = try await correctedMemories(by: found, call)
-        let target = try await call.operations.isRetryInFleet(call.caller) ? id : found?.memory.id ?? id
+        let target = try await call.operations.isRetry(call.caller.afterBarrier) ? id : found?.memory.id ?? id
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
         switch try await call.operations.forget(id: target, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
@@ -222,17 +222,9 @@ enum ProjectTools {
         guard let (memory, links) = correction else { return [] }
         var found: [Memory] = []
         for link in links.filter({ $0.sourceID == memory.id && $0.relation == "supersedes" }).prefix(limitMax) {
-            if let old = try await find(link.targetID, call) { found.append(old.memory) }
+            if let old = try await call.find(link.targetID) { found.append(old.memory) }
         }
         return found
-    }
-
-    /// Returns nil for a missing memory, because the retry of a removal must still get its first outcome.
-    private static func find(_ id: String, _ call: ToolCall) async throws -> (memory: Memory, links: [Link])? {
-        do throws(OperationError) { return try await call.operations.memory(id: id, call.caller).value } catch {
-            if error.cause == .memoryNotFound { return nil }
-            throw error
-        }
     }
 
     /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an
@@ -240,7 +232,7 @@ enum ProjectTools {
     private static func memoryID(of call: ToolCall, _ argument: String = "id") async throws -> String {
         let id = try call.requiredName(argument)
         if id.count >= MemoryLines.shortIDLength { return id }
-        guard try await find(id, call)?.memory.id == id else {
+        if try await call.find(id)?.memory.id != id, try await !call.operations.isRetry(call.caller) {
             throw CallFailure("memory not found; give the whole id that recall or list shows")
         }
         return id

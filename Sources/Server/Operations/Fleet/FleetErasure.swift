@@ -76,6 +76,21 @@ extension MemoryOperations {
         return surveyor.routing.missingShards?.names ?? []
     }
 
+    /// Erases a memory that may have moved before this shard applied its erasure. The source of a move still knows the
+    /// id, so the command succeeds there without reaching the text.
+    func eraseAfterMove(_ id: String, _ caller: Caller) async throws(OperationError) {
+        var reason = "a move between shards ended during the erasure; erase the memory again"
+        if caller.routing.confinedShard == nil {
+            do {
+                if try await eraseCopies(of: id, caller.detached).isEmpty { return }
+            } catch {
+                options.logger.notice("an erasure could not follow a move", metadata: ["error": "\(error)"])
+            }
+            reason += " when every shard answers"
+        }
+        throw OperationError(.service(.outcomeUnknown(reason: reason)))
+    }
+
     /// Returns, by id, a shard that has yet to scrub its copies, or that cannot be asked about them.
     func shardsScrubbing(_ call: ScrubbingCall) async -> [String: String] {
         guard isInFleet, !call.ids.isEmpty else { return [:] }

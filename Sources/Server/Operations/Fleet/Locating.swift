@@ -158,10 +158,10 @@ extension MemoryOperations {
         try survey.requireAllAnswers()
     }
 
-    /// Whether this shard keeps an outcome for the request. Its command must then leave an id prefix unresolved: the
-    /// outcome may move to another shard before apply, and the prefix may match a newer memory.
-    public func isRetryInFleet(_ caller: Caller) async throws(OperationError) -> Bool {
-        guard isInFleet, caller.idempotency != nil else { return false }
+    /// Whether this cluster keeps an outcome for the request. Its command must then leave an id prefix unresolved: the
+    /// prefix may match a newer memory, and the outcome may move to another shard before apply.
+    public func isRetry(_ caller: Caller) async throws(OperationError) -> Bool {
+        guard caller.idempotency != nil else { return false }
         let found = try await LocateCall.outcomeOnly.run(on: self, as: caller)
         try requireSameEpoch(caller)
         return found.hasOutcome

@@ -65,7 +65,14 @@ extension MemoryOperations {
         try caller.authorize(.write)
         try await requireHolder(of: .memory(id), caller)
         try await requireLevel(FeatureLevel.history, for: "correct", caller)
-        let old = try Self.single(try await lookup(id, caller), id)
+        let found = try await lookup(id, caller)
+        let isRepeated = try await isRetry(caller.afterBarrier)
+        if isRepeated {
+            guard case .found(let match) = found, try await successor(of: match, caller.afterBarrier) != nil else {
+                return try await firstOutcome(ofCorrecting: id, correction, caller)
+            }
+        }
+        let old = try Self.single(found, id)
         let sent = correction.content
         var correction = correction
         if correction.title == nil, correction.signature == nil {
@@ -88,7 +95,7 @@ extension MemoryOperations {
         if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, DerivedTitle.isTitle(of: old) {
             (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
         }
-        let target = try await isRetryInFleet(caller.afterBarrier) ? id : old.id
+        let target = isRepeated ? id : old.id
         let committed = try await submit(
             .correct(CorrectCommand(id: target, store: store, caller: agentID)), caller, at: now,
             commandOptions: commandOptions)
@@ -102,5 +109,21 @@ extension MemoryOperations {
         let copies = await copies(of: old, correctedBy: memory.id, caller)
         return committed.with(
             .done(Correction(memory: memory, copies: copies, warning: warnings.joined(separator: " ").nonEmpty)))
+    }
+
+    /// Answers a retry whose id does not name one corrected memory. The command only retrieves the stored outcome.
+    private func firstOutcome(
+        ofCorrecting id: String, _ correction: CorrectionInput, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<Correction>> {
+        var input = CreateInput()
+        input.content = correction.content
+        DerivedTitle.assign(to: &input)
+        let (agentID, now) = (try agentID(of: caller), try await synchronizedNow())
+        let store = input.command(
+            id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID, scope: nil, caller)
+        let command = CorrectCommand(id: id, store: store, caller: agentID)
+        let committed = try await submit(.correct(command), caller, at: now)
+        guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
+        return committed.with(.done(Correction(memory: memory, copies: [])))
     }
 }

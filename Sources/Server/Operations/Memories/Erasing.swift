@@ -43,6 +43,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         try check(Validation.id(id))
         try caller.authorize(.admin)
+        let epoch = service.fleet()?.epoch
         try await requireHolder(of: .anyVersion(id, kind: .erasable), taking: waitMilliseconds / 1_000, caller)
         try await authorizeErasure(caller)
         guard service.featureLevel() >= FeatureLevel.history else {
@@ -54,13 +55,16 @@ extension MemoryOperations {
         if let part { await addToCaptureLedger(part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)
         let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
+        if service.fleet()?.epoch != epoch, case .counted = committed.outcome {
+            try await eraseAfterMove(command.id, caller)
+        }
         if !silent.isEmpty, case .counted = committed.outcome {
             let reason =
                 "the memory is erased on its shard, but \(silent.joined(separator: ", ")) could not be asked for "
                 + "copies; erase it again when every shard answers"
             throw OperationError(.service(.outcomeUnknown(reason: reason)))
         }
-        let found = try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+        let found = try await waitForErasure(of: command.id, committed, milliseconds: waitMilliseconds, caller)
         var progress = found.value
         let (derived, warning) = try await derivedIDs(from: command.id, caller.detached)
         progress.warning = warning
@@ -99,7 +103,8 @@ extension MemoryOperations {
             committed = try await eraseParts(of: split, at: now.nanoseconds, caller.detached) ?? committed
         }
         try requireUndivided([selection], caller)
-        let found = try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+        let found = try await waitForErasure(
+            of: EraseRecordsCommand.erasureID, committed, milliseconds: waitMilliseconds, caller)
         var progress = found.value
         progress.records = matches.value
         return found.with(progress)
@@ -146,9 +151,19 @@ extension MemoryOperations {
     }
 
     private func waitForErasure(
-        _ committed: Committed, milliseconds waitMilliseconds: Int, _ caller: Caller
+        of idPrefix: String, _ committed: Committed, milliseconds waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         guard case .counted(let index) = committed.outcome else { throw refusal(committed) }
+        // A move carries the stored outcome to another shard, where its log index means something else.
+        let listed = try await read("erasure", caller.detached) { reader throws(StoreError) in
+            try reader.erasures(through: UInt64(index), limit: 1).first
+        }.value
+        guard let listed, listed.index == index, listed.id.lowercased().hasPrefix(idPrefix.lowercased()) else {
+            let reason =
+                "an earlier attempt started erasure \(index), which is not listed here; after a move, "
+                + "`mneme erase --status` shows its progress on the former shard"
+            throw OperationError(.service(.outcomeUnknown(reason: reason)))
+        }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 2 * waitMilliseconds) / 2)
         while true {
             let found = try await progress(of: UInt64(index), seeksMissedCopies: false, caller.detached)
@@ -186,6 +201,12 @@ extension MemoryOperations {
             try reader.knownIDs(withPrefix: id) + reader.erasedOrRequestIDs(withPrefix: id)
         }
         if found.value.contains(id) { return id }
+        if try await isRetry(caller) {
+            // A retry continues with the copies of the memory that its first attempt erased.
+            let command = Command.erase(EraseCommand(id: id))
+            let first = try await submit(command, caller, needs: .admin, at: now(), mayMissQuorum: true)
+            return try await waitForErasure(of: id, first, milliseconds: 0, caller).value.erasure.id
+        }
         let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()
         guard matches.count > 1 else { return matches.first ?? id }
         throw Self.ambiguous(id, matches, at: found.stamp)

@@ -39,12 +39,13 @@ extension MemoryOperations {
         try caller.authorize(.write)
         try await requireHolder(of: .anyVersion(id), caller)
         try await requireLevel(FeatureLevel.history, for: "revert", caller)
-        var fullID = id
+        var (fullID, isRepeated) = (id, false)
         if !IDGenerator.isFullID(id) {
             let found = try await query("lookup", caller) { (reader, _) throws(StoreError) in
                 try reader.knownIDs(withPrefix: id)
             }
-            guard found.value.count <= 1 else { throw Self.ambiguous(id, found.value, at: found.stamp) }
+            isRepeated = try await isRetry(caller.afterBarrier)
+            if found.value.count > 1, !isRepeated { throw Self.ambiguous(id, found.value, at: found.stamp) }
             fullID = found.value.first ?? id
         }
         // The history may be gone or unreadable after the commit, so the warning is read before it too.
@@ -57,21 +58,21 @@ extension MemoryOperations {
         }
         let now = try await synchronizedNow()
         let command = RevertCommand(
-            id: fullID, version: version, expectedVersion: expectedVersion, caller: try agentID(of: caller),
-            pendingID: freshID(), at: now.text)
+            id: isRepeated ? id : fullID, version: version, expectedVersion: expectedVersion,
+            caller: try agentID(of: caller), pendingID: freshID(), at: now.text)
         let committed = try await submit(.revert(command), caller, at: now)
         let result: Governed<Memory>
         var written: UInt64?
         switch committed.outcome {
-        case .updated(let memory): (result, written) = (.done(memory), memory.version)
+        case .updated(let memory): (result, written, fullID) = (.done(memory), memory.version, memory.id)
         case .versionConflict(let current):
             throw OperationError(
                 .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)
         default: result = try pendingResult(committed, .update).value
         }
         guard let fleet else { return committed.with((result, nil)) }
-        let loss = await readIfPossible("lost links", caller) { [written] (reader) throws(StoreError) in
-            try reader.loss(ofReverting: command.id, to: version, as: written)
+        let loss = await readIfPossible("lost links", caller) { [written, fullID] (reader) throws(StoreError) in
+            try reader.loss(ofReverting: fullID, to: version, as: written)
         }
         if let loss = loss ?? nil { return committed.with((result, loss.warning)) }
         let isCertain = forecast != nil && !fleet.hidesRows && fleet.epoch == service.fleet()?.epoch

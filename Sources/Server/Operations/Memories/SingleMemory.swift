@@ -126,8 +126,8 @@ extension MemoryOperations {
     private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
         try caller.authorize(.write)
         if IDGenerator.isFullID(id) { return WriteTarget(id: id) }
-        if try await isRetryInFleet(caller) { return WriteTarget(id: id) }
         let found = try await lookup(id, caller)
+        if try await isRetry(caller.afterBarrier) { return WriteTarget(id: id) }
         do { return WriteTarget(id: try Self.single(found, id).id) } catch {
             guard caller.idempotency != nil else { throw error }
             return WriteTarget(id: id, failure: error)

@@ -8,7 +8,7 @@ public struct EraseRecordsCommand: CommandDefinition {
     static let number: UInt8 = 117
     static let featureLevel = FeatureLevel.records
     /// The id under which the erasure is listed. It stays, so it must not name the records.
-    static let erasureID = "(records)"
+    public static let erasureID = "(records)"
 
     public var selection: RecordSelection
     /// From the outcome of the previous step. Its `row` is the last version that existed at the first step.

@@ -1,0 +1,86 @@
+import HTTPServer
+import JSON
+import Testing
+
+@testable import TestSupport
+
+/// Every write that accepts an id prefix.
+enum PrefixWrite: CaseIterable {
+    case update, delete, promote, correct, revert, erase, correctTool, forgetTool, promoteTool
+
+    static let prefix = "0badcafe"
+    static let firstID = prefix + "-0000-4000-8000-000000000001"
+    static let newerID = prefix + "-1111-4000-8000-000000000001"
+
+    static func store(_ id: String, in namespace: String, on node: KeyedNode) async throws {
+        let row = """
+            {'id':'\(id)','title':'\(id)','content':'lantern','namespace':'\(namespace)','tier':'mid','tags':[],
+            'priority':5,'confidence':1,'source':'api','access_count':0,'metadata':{},
+            'created_at':'2020-01-01T00:00:00Z','updated_at':'2020-01-01T00:00:00Z'}
+            """
+        let response = await node.call("POST import", "{'memories':[\(row)]}", by: nil)
+        try #require(JSONValue.parse(response.body)["imported"] == 1, "\(response.text)")
+    }
+
+    /// Stores a memory, and returns a function that sends this write for it, always with the same idempotency key.
+    func prepare(
+        id: String = firstID, as given: String = prefix, on node: KeyedNode
+    ) async throws -> (APIFixture) async -> APIResponse {
+        try await Self.store(id, in: "eu/west", on: node)
+        await node.expect(200, "PUT memories/\(id)", "{'priority':6}", by: nil)
+        let history = try await JSONValue.parse(node.call("GET /api/v2/memories/\(id)/history", by: nil).body)
+        let version = try #require(history["versions"]?.arrayValue?.last?["version"]?.text)
+        return { await send(id: given, version: version, to: KeyedNode($0).with("Idempotency-Key", "once")) }
+    }
+
+    private func send(id: String, version: String, to node: KeyedNode) async -> APIResponse {
+        func tool(_ name: String, _ more: String = "", profile: String = "agent") async -> APIResponse {
+            await node.rpc(
+                "tools/call", "'name':'\(name)','arguments':{'id':'\(id)'\(more)}", profile: profile, by: nil)
+        }
+        let post = "POST /api/v2/memories/\(id)/"
+        return switch self {
+        case .update: await node.call("PUT memories/\(id)", "{'content':'torch'}", by: nil)
+        case .delete: await node.call("DELETE memories/\(id)", by: nil)
+        case .promote: await node.call("POST memories/\(id)/promote", by: nil)
+        case .correct: await node.call(post + "correct", "{'content':'torch'}", by: nil)
+        case .revert: await node.call(post + "revert", "{'version':\(version)}", by: nil)
+        case .erase: await node.call(post + "erase", "{'wait_ms':0}", by: nil)
+        case .correctTool: await tool("correct", ",'text':'torch'")
+        case .forgetTool: await tool("forget")
+        case .promoteTool: await tool("memory_promote", ",'to_namespace':'eu'", profile: "all")
+        }
+    }
+
+    /// The response without the words that come from the memory's current state instead of the stored outcome.
+    static func outcome(of response: APIResponse) -> String {
+        "\(response.status) " + response.text.replacing(firstID, with: prefix).replacing("Already c", with: "C")
+    }
+}
+
+/// Retries whose id no longer leads to the memory of the first attempt.
+struct PrefixRetryTests {
+    @Test(arguments: PrefixWrite.allCases)
+    func `a retry gets its first outcome whatever its prefix matches now`(write: PrefixWrite) async throws {
+        let fixture = try APIFixture()
+        let node = KeyedNode(fixture)
+        let send = try await write.prepare(on: node)
+        let first = await send(fixture)
+        try #require(first.status < 300 && !first.text.contains("isError"), "\(first.text)")
+        try await PrefixWrite.store(PrefixWrite.newerID, in: "world", on: node)
+        for deleted in [nil, PrefixWrite.firstID, PrefixWrite.newerID] {
+            if let deleted { _ = await node.call("DELETE memories/\(deleted)", by: nil) }
+            expectSame(PrefixWrite.outcome(of: await send(fixture)), PrefixWrite.outcome(of: first))
+        }
+    }
+
+    @Test(arguments: PrefixWrite.allCases, ["note", PrefixWrite.firstID])
+    func `a retry by a whole id gets its first outcome after a delete`(write: PrefixWrite, id: String) async throws {
+        let fixture = try APIFixture()
+        let send = try await write.prepare(id: id, as: id, on: KeyedNode(fixture))
+        let first = await send(fixture)
+        try #require(first.status < 300 && !first.text.contains("isError"), "\(first.text)")
+        _ = await KeyedNode(fixture).call("DELETE memories/\(id)", by: nil)
+        expectSame(await send(fixture).text, first.text)
+    }
+}
