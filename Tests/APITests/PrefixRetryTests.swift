@@ -2,9 +2,11 @@ import HTTPServer
 import JSON
 import Testing
 
+@testable import Operations
+@testable import StateMachine
 @testable import TestSupport
 
-/// Every write that accepts an id prefix.
+/// The writes that accept an id prefix.
 enum PrefixWrite: CaseIterable {
     case update, delete, promote, correct, revert, erase, correctTool, forgetTool, promoteTool
 
@@ -72,6 +74,30 @@ struct PrefixRetryTests {
             if let deleted { _ = await node.call("DELETE memories/\(deleted)", by: nil) }
             expectSame(PrefixWrite.outcome(of: await send(fixture)), PrefixWrite.outcome(of: first))
         }
+    }
+
+    @Test(arguments: PrefixWrite.allCases, [PrefixWrite.prefix, PrefixWrite.firstID])
+    func `a key that expires before apply starts a new write`(write: PrefixWrite, id: String) async throws {
+        let fixture = try APIFixture()
+        let send = try await write.prepare(as: id, on: KeyedNode(fixture))
+        await KeyedNode(fixture).with("Idempotency-Key", "once").store(in: "world", by: nil)
+        let operations = fixture.operations
+        @Sendable func agreeOnTime(after seconds: Int64) async {
+            let now = operations.now()
+            do {
+                let request = Command.requestTime(RequestTimeCommand(voters: [2]))
+                let round = try await operations.submit(request, .fleet, at: now).index
+                let time = now.nanoseconds + seconds * 1_000_000_000
+                let report = ReportTimeCommand(node: 2, round: round, nanoseconds: time)
+                _ = try await operations.submit(.reportTime(report), .fleet, at: now)
+            } catch { Issue.record(error) }
+        }
+        await agreeOnTime(after: 0)
+        await agreeOnTime(after: 1)
+        fixture.service.delayProposal { await agreeOnTime(after: 90_000) }
+        let response = await send(fixture)
+        #expect(response.status < 300 && !response.text.contains("isError"), "\(response.text)")
+        if write == .correct { #expect(try JSONValue.parse(response.body)["priority"] == 6) }
     }
 
     @Test(arguments: PrefixWrite.allCases, ["note", PrefixWrite.firstID])

@@ -97,46 +97,6 @@ import Testing
         }
     }
 
-    @Test(arguments: PrefixWrite.allCases, [PrefixWrite.prefix, PrefixWrite.firstID])
-    func `a write follows a memory that moves before it is proposed`(write: PrefixWrite, id: String) async throws {
-        let node = try await MoveFixture()
-        let (fleet, send) = (node.fleet, try await write.prepare(as: id, on: node.fleet.node("s1")))
-        let before = await node.call("GET memories/\(PrefixWrite.firstID)").text
-        fleet["s1"].service.delayProposal {
-            do { try await fleet.move("eu", to: "s2") } catch { Issue.record(error) }
-        }
-        let response = await send(fleet["s1"])
-        #expect(response.status < 300 && !response.text.contains("isError"), "\(response.text)")
-        #expect(await node.call("GET memories/\(PrefixWrite.firstID)").text != before)
-    }
-
-    @Test func `an erasure that cannot follow a move is completed by its retry`() async throws {
-        let node = try await MoveFixture()
-        let (fleet, send) = (node.fleet, try await PrefixWrite.erase.prepare(on: node.fleet.node("s1")))
-        fleet["s1"].service.delayProposal {
-            do { try await fleet.move("eu", to: "s2") } catch { Issue.record(error) }
-            fleet.network.intercept { _, _ in .refused }
-        }
-        let response = await send(fleet["s1"])
-        #expect(response.status == 503 && response.text.contains("erase the memory again"), "\(response.text)")
-        fleet.network.intercept(nil)
-        #expect(await send(fleet["s1"]).status == 202)
-        #expect(try node.column("SELECT id FROM memories", on: "s2").isEmpty)
-    }
-
-    @Test(arguments: [false, true])
-    func `an erasure follows a memory that moves before it is proposed`(isDeleted: Bool) async throws {
-        let node = try await MoveFixture()
-        let (fleet, id) = (node.fleet, try await node.store("note", in: "eu"))
-        if isDeleted { try await node.expect(200, "DELETE memories/\(id)") }
-        fleet["s1"].service.delayProposal {
-            do { try await fleet.move("eu", to: "s2") } catch { Issue.record(error) }
-        }
-        try await node.expect(202, "POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
-        #expect(await !node.call("GET /api/v2/memories/\(id)/history").text.contains("lantern"))
-        #expect(try node.column("SELECT id FROM erasures", on: "s2") == [id])
-    }
-
     @Test func `a write that the move divides gets its first outcome`() async throws {
         try await expectFirstOutcome(from: .staging, through: "s3") { _ in append(to: "eu", "world") }
     }

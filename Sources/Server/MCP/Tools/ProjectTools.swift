@@ -200,7 +200,7 @@ enum ProjectTools {
         let id = try await memoryID(of: call)
         let found = try await call.find(id)
         let corrected = try await correctedMemories(by: found, call)
-        let target = try await call.operations.isRetry(call.caller.afterBarrier) ? id : found?.memory.id ?? id
+        let target = try await call.operations.isRetryInFleet(call.caller.afterBarrier) ? id : found?.memory.id ?? id
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
         switch try await call.operations.forget(id: target, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)

@@ -10,6 +10,7 @@ struct EraseCopiesCall: ShardCall {
     var titles: [FormerTitle]
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
+        let epoch = operations.service.fleet()?.epoch
         let requests = try await operations.query("copies", caller, needs: .admin) { reader, _ throws(StoreError) in
             try reader.requestIDs(storing: id, or: titles)
         }
@@ -18,6 +19,7 @@ struct EraseCopiesCall: ShardCall {
         for copy in (isHolder ? [id] : []) + requests.value {
             _ = try await operations.erase(id: copy, waitMilliseconds: 0, confined)
         }
+        guard operations.service.fleet()?.epoch == epoch else { throw OperationError(.moving) }
         return NoReply()
     }
 }
@@ -79,15 +81,16 @@ extension MemoryOperations {
     /// Erases a memory that may have moved before this shard applied its erasure. The source of a move still knows the
     /// id, so the command succeeds there without reaching the text.
     func eraseAfterMove(_ id: String, _ caller: Caller) async throws(OperationError) {
-        var reason = "a move between shards ended during the erasure; erase the memory again"
         if caller.routing.confinedShard == nil {
             do {
                 if try await eraseCopies(of: id, caller.detached).isEmpty { return }
             } catch {
                 options.logger.notice("an erasure could not follow a move", metadata: ["error": "\(error)"])
             }
-            reason += " when every shard answers"
         }
+        let reason =
+            "a move between shards ended during the erasure; "
+            + "erase the memory again when every shard answers, without the header X-Mneme-Shard"
         throw OperationError(.service(.outcomeUnknown(reason: reason)))
     }
 

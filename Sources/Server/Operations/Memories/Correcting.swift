@@ -66,13 +66,12 @@ extension MemoryOperations {
         try await requireHolder(of: .memory(id), caller)
         try await requireLevel(FeatureLevel.history, for: "correct", caller)
         let found = try await lookup(id, caller)
-        let isRepeated = try await isRetry(caller.afterBarrier)
-        if isRepeated {
-            guard case .found(let match) = found, try await successor(of: match, caller.afterBarrier) != nil else {
-                return try await firstOutcome(ofCorrecting: id, correction, caller)
-            }
+        let isRetry = try await isRetry(caller.afterBarrier)
+        let old: Memory
+        do { old = try Self.single(found, id) } catch {
+            guard isRetry else { throw error }
+            return try await firstOutcome(of: correction, caller)
         }
-        let old = try Self.single(found, id)
         let sent = correction.content
         var correction = correction
         if correction.title == nil, correction.signature == nil {
@@ -95,11 +94,15 @@ extension MemoryOperations {
         if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, DerivedTitle.isTitle(of: old) {
             (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
         }
-        let target = isRepeated ? id : old.id
+        let target = isRetry && isInFleet ? id : old.id
         let committed = try await submit(
             .correct(CorrectCommand(id: target, store: store, caller: agentID)), caller, at: now,
             commandOptions: commandOptions)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
+        // The prefix of a retry may match a newer memory, about which there is nothing to advise.
+        if isRetry, old.id != id, memory.id != store.id, try await successor(of: old, caller.afterBarrier) == nil {
+            return committed.with(.done(Correction(memory: memory, copies: [])))
+        }
         var warnings = TextWarnings.all(for: sent, storedAs: memory.content, id: memory.id)
         if TextWarnings.dropsMost(of: old.content, for: memory.content) {
             warnings.append(
@@ -111,9 +114,9 @@ extension MemoryOperations {
             .done(Correction(memory: memory, copies: copies, warning: warnings.joined(separator: " ").nonEmpty)))
     }
 
-    /// Answers a retry whose id does not name one corrected memory. The command only retrieves the stored outcome.
+    /// Answers a retry whose id no longer names one memory. The command has an empty id, so it can write nothing.
     private func firstOutcome(
-        ofCorrecting id: String, _ correction: CorrectionInput, _ caller: Caller
+        of correction: CorrectionInput, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Correction>> {
         var input = CreateInput()
         input.content = correction.content
@@ -121,7 +124,7 @@ extension MemoryOperations {
         let (agentID, now) = (try agentID(of: caller), try await synchronizedNow())
         let store = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID, scope: nil, caller)
-        let command = CorrectCommand(id: id, store: store, caller: agentID)
+        let command = CorrectCommand(id: "", store: store, caller: agentID)
         let committed = try await submit(.correct(command), caller, at: now)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
         return committed.with(.done(Correction(memory: memory, copies: [])))

@@ -161,12 +161,14 @@ extension MemoryOperations {
         guard let listed, listed.index == index, listed.id.lowercased().hasPrefix(idPrefix.lowercased()) else {
             let reason =
                 "an earlier attempt started erasure \(index), which is not listed here; after a move, "
-                + "`mneme erase --status` shows its progress on the former shard"
+                + "`mneme erase --status` shows its progress on the former shard, and a new idempotency key erases again"
             throw OperationError(.service(.outcomeUnknown(reason: reason)))
         }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 2 * waitMilliseconds) / 2)
+        // A request for one shard has not erased what the others have.
+        let isConfined = caller.routing.confinedShard != nil
         while true {
-            let found = try await progress(of: UInt64(index), seeksMissedCopies: false, caller.detached)
+            let found = try await progress(of: UInt64(index), seeksMissedCopies: isConfined, caller.detached)
             guard !found.value.isComplete, ContinuousClock.now < deadline else { return found }
             do { try await Task.sleep(for: .milliseconds(50)) } catch { return found }
         }
@@ -194,20 +196,21 @@ extension MemoryOperations {
         }
     }
 
-    /// Resolves a prefix. Only UUIDs can be abbreviated, so that `note-1` never erases `note-10`.
+    /// Resolves a prefix, for a retry from its stored outcome. Only UUIDs can be abbreviated, so that `note-1`
+    /// never erases `note-10`.
     private func erasableID(_ id: String, _ caller: Caller) async throws(OperationError) -> String {
         if IDGenerator.isFullID(id) { return id }
         let found = try await read("lookup", caller) { (reader) throws(StoreError) in
             try reader.knownIDs(withPrefix: id) + reader.erasedOrRequestIDs(withPrefix: id)
         }
         if found.value.contains(id) { return id }
-        if try await isRetry(caller) {
+        let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()
+        if isInFleet || matches.count > 1, try await isRetry(caller) {
             // A retry continues with the copies of the memory that its first attempt erased.
             let command = Command.erase(EraseCommand(id: id))
             let first = try await submit(command, caller, needs: .admin, at: now(), mayMissQuorum: true)
             return try await waitForErasure(of: id, first, milliseconds: 0, caller).value.erasure.id
         }
-        let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()
         guard matches.count > 1 else { return matches.first ?? id }
         throw Self.ambiguous(id, matches, at: found.stamp)
     }

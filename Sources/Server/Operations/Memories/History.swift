@@ -39,13 +39,13 @@ extension MemoryOperations {
         try caller.authorize(.write)
         try await requireHolder(of: .anyVersion(id), caller)
         try await requireLevel(FeatureLevel.history, for: "revert", caller)
-        var (fullID, isRepeated) = (id, false)
+        var (fullID, keepsPrefix) = (id, false)
         if !IDGenerator.isFullID(id) {
             let found = try await query("lookup", caller) { (reader, _) throws(StoreError) in
                 try reader.knownIDs(withPrefix: id)
             }
-            isRepeated = try await isRetry(caller.afterBarrier)
-            if found.value.count > 1, !isRepeated { throw Self.ambiguous(id, found.value, at: found.stamp) }
+            if isInFleet || found.value.count > 1 { keepsPrefix = try await isRetry(caller.afterBarrier) }
+            if found.value.count > 1, !keepsPrefix { throw Self.ambiguous(id, found.value, at: found.stamp) }
             fullID = found.value.first ?? id
         }
         // The history may be gone or unreadable after the commit, so the warning is read before it too.
@@ -58,7 +58,7 @@ extension MemoryOperations {
         }
         let now = try await synchronizedNow()
         let command = RevertCommand(
-            id: isRepeated ? id : fullID, version: version, expectedVersion: expectedVersion,
+            id: keepsPrefix ? id : fullID, version: version, expectedVersion: expectedVersion,
             caller: try agentID(of: caller), pendingID: freshID(), at: now.text)
         let committed = try await submit(.revert(command), caller, at: now)
         let result: Governed<Memory>

@@ -34,6 +34,7 @@ extension MemoryOperations {
         commandOptions.tags = tags
         commandOptions.isDryRun = isDryRun
         let removed = try await remove(.forget(command), caller, at: now, commandOptions: commandOptions)
+        if namespace == nil, !isDryRun { try requireStillOnlyShard(caller) }
         try refusePattern(namespace, found: removed.value.count)
         return removed
     }
@@ -167,6 +168,7 @@ extension MemoryOperations {
         }
         let removed = try await remove(
             .purge(PurgeCommand(archivedBefore: before)), caller, at: now, commandOptions: commandOptions)
+        if namespace == nil, !isDryRun { try requireStillOnlyShard(caller) }
         try refusePattern(namespace, found: removed.value.count)
         return removed
     }

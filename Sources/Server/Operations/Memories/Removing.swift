@@ -57,6 +57,7 @@ extension MemoryOperations {
                 // Changes are pushed to peers in order, so a peer that has the last step has all of them.
                 quorum = step.quorum ?? quorum
                 guard command.ids.isEmpty else { continue }
+                if !commandOptions.isDryRun { try await refuseMoved(among: all.missing, caller) }
                 guard !commandOptions.isDryRun, let quorum, let reason = quorum.missReason else {
                     return step.with(all)
                 }
@@ -65,6 +66,28 @@ extension MemoryOperations {
                 throw error.after(removing: all.archived.count)
             }
         }
+    }
+
+    /// Throws if a move has taken rows away from a removal without a namespace. Apply removes only this shard's rows.
+    func requireStillOnlyShard(_ caller: Caller) throws(OperationError) {
+        guard hasMoved(during: caller), caller.routing.confinedShard == nil else { return }
+        do { try requireOnlyShard(for: .write, caller) } catch {
+            let reason =
+                "a subtree moved to another shard during this request, and may have kept its memories; "
+                + "repeat the request for each shard with the header X-Mneme-Shard"
+            throw OperationError(.service(.outcomeUnknown(reason: reason)))
+        }
+    }
+
+    /// Throws if apply missed a memory only because it had just moved.
+    private func refuseMoved(among missing: [String], _ caller: Caller) async throws(OperationError) {
+        guard !missing.isEmpty, hasMoved(during: caller), caller.routing.confinedShard == nil else { return }
+        var sender = caller.withoutIdempotency
+        sender.routing = RequestRouting()
+        let parts = try await gather(LocateCall(search: IDSearch(.live, missing)), within: .subtree(nil), sender)
+        guard let id = parts.filter({ $0.shard != shardName }).flatMap(\.reply.present).first else { return }
+        throw OperationError(
+            .conflict("memory \(id) moved to another shard during this request, so archive the rest in a new request"))
     }
 
     private func bounded(_ commandOptions: CommandOptions) -> CommandOptions {

@@ -127,7 +127,7 @@ extension MemoryOperations {
         try caller.authorize(.write)
         if IDGenerator.isFullID(id) { return WriteTarget(id: id) }
         let found = try await lookup(id, caller)
-        if try await isRetry(caller.afterBarrier) { return WriteTarget(id: id) }
+        if try await isRetryInFleet(caller.afterBarrier) { return WriteTarget(id: id) }
         do { return WriteTarget(id: try Self.single(found, id).id) } catch {
             guard caller.idempotency != nil else { throw error }
             return WriteTarget(id: id, failure: error)
