@@ -116,7 +116,8 @@ enum MemoryTools {
     ) { call in
         let (given, target) = (try call.requiredName("id"), call.name("to_namespace"))
         let source = target == nil ? nil : try await call.find(given)
-        let isRetry = source == nil ? false : try await call.operations.isRetry(call.claimant.afterBarrier)
+        let isRetry = target == nil ? false : try await call.operations.isRetry(call.claimant.afterBarrier)
+        if target != nil, source == nil, !isRetry { throw CallFailure.memoryNotFound }
         switch try await call.operations.promote(id: given, toNamespace: target, call.claimant).value {
         case .waitsForApproval(let id, let memoryID): return pendingJSON(.promote, id, memoryID)
         case .done(let promoted):
