@@ -232,7 +232,9 @@ enum ProjectTools {
     private static func memoryID(of call: ToolCall, _ argument: String = "id") async throws -> String {
         let id = try call.requiredName(argument)
         if id.count >= MemoryLines.shortIDLength { return id }
-        if try await call.find(id)?.memory.id != id, try await !call.operations.isRetry(call.caller) {
+        let found = try await call.find(id)
+        if found == nil, try await call.operations.isRetry(call.caller) { return id }
+        guard found?.memory.id == id else {
             throw CallFailure("memory not found; give the whole id that recall or list shows")
         }
         return id
