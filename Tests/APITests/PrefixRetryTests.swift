@@ -109,4 +109,14 @@ struct PrefixRetryTests {
         _ = await KeyedNode(fixture).call("DELETE memories/\(id)", by: nil)
         expectSame(await send(fixture).text, first.text)
     }
+
+    /// The stored outcome may expire before apply, and the tool would then change the memory that the prefix matches.
+    @Test(arguments: [PrefixWrite.correctTool, .forgetTool])
+    func `a used key does not make a tool accept a short prefix`(write: PrefixWrite) async throws {
+        let fixture = try APIFixture()
+        let send = try await write.prepare(as: String(PrefixWrite.prefix.dropLast()), on: KeyedNode(fixture))
+        await KeyedNode(fixture).with("Idempotency-Key", "once").store(in: "world", by: nil)
+        let response = await send(fixture)
+        #expect(response.text.contains("give the whole id"), "\(response.text)")
+    }
 }
