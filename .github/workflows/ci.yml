@@ -17,9 +17,9 @@ jobs:
       # Tests kill processes and wait for them to disappear, so process 1 must reap orphans.
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       # Debian 12 has Node 18, and the TypeScript client needs 20.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
       # The checkout belongs to another user than the container's root.

@@ -12,7 +12,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - name: Compare the tag with the version
         run: |
           grep -F "productVersion = \"${GITHUB_REF_NAME#v}\"" Sources/Support/Version/Version.swift ||
@@ -26,24 +26,32 @@ jobs:
       image: swift:6.3.1-bookworm
       # Tests need a process 1 that reaps orphans. Without privileges, the steps that create namespaces are skipped.
       options: --init --privileged
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/local/.ghcup:/unused/ghcup
+        - /usr/share/dotnet:/unused/dotnet
     steps:
-      - uses: actions/checkout@v4
+      # A hosted runner guarantees only 14 GB of disk space, and the step python-threads alone needs 12 GB.
+      - name: Delete the runner's unused SDKs
+        run: find /unused -mindepth 2 -delete
+      - uses: actions/checkout@v6
         with:
           # The upgrade steps build earlier commits.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # Debian 12 has Node 18, and the TypeScript client needs 20.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
       # The checkout belongs to another user than the container's root. `make try-wheel` also clones it.
-      - run: git config --global --add safe.directory '*'
+      # `--global` would not do, because packaging/build runs git with another HOME.
+      - run: git config --system --add safe.directory '*'
       - run: scripts/packages debian make
       - run: make check-all
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: check-all-logs
           path: .build/check-all
@@ -64,17 +72,19 @@ jobs:
       image: swift:6.3.1-bookworm
       options: --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
       # Debian 12 has Node 18, and the TypeScript client needs 20.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
-      - run: git config --global --add safe.directory '*'
+      - run: git config --system --add safe.directory '*'
       - run: .ci/run
       - run: make packages wheel npm-package try-wheel
-      - uses: actions/upload-artifact@v4
+      - name: Record the versions of the Swift packages
+        run: cp Package.resolved dist/Package-${{ matrix.architecture }}.resolved
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.architecture }}
           path: dist
@@ -88,8 +98,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v8
         with:
           path: dist
       - run: packaging/collect dist/release dist/amd64 dist/arm64
