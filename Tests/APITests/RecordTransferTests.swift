@@ -92,6 +92,21 @@ import Testing
         expectSame(hit["records"], 2)
     }
 
+    @Test(arguments: ["space", "prefix"])
+    func `an erasure names similar spaces also if it found records`(selector: String) async {
+        let spaces = ["'users','ann'", "'users','ann','inner'", "'users','anna'", "'users/ann'", "'users/ann/notes'"]
+        await write(spaces.map { put($0, "a") })
+        let body = "{'\(selector)':['users','ann'],'wait_ms':0}"
+        let erased = await node.expect(202, "POST /api/v2/erase", body, by: "root")
+        if selector == "prefix" {
+            expectSame(erased["records"], 2)
+            expectSame(erased["similar_spaces"], [["users/ann"], ["users/ann/notes"]])
+        } else {
+            expectSame(erased["records"], 1)
+            expectSame(erased["similar_spaces"], [["users/ann"]])
+        }
+    }
+
     @Test func `an erasure of labels leaves them in no change and no stored outcome`() async {
         let (popping, pop) = (node.with("idempotency-key", "pop"), "{'op':'pop','space':['u','ann','inner']}")
         await write([put("'u','ann'", "k"), put("'u','ann','inner'", "k"), put("'u','ann.b'", "k")])

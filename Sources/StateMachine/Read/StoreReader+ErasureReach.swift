@@ -65,24 +65,26 @@ extension StoreReader {
     }
 
     /// Counts the live records of a selection.
-    /// - Returns: with a count of 0, also some spaces outside the selection that lie below it, or that would but for
-    ///   ASCII case and slashes within labels.
+    /// - Returns: also some spaces that would be selected but for ASCII case and slashes within labels. With a count of
+    ///   0, they include the spaces below the selected one.
     public func matches(
         of selection: RecordSelection, at now: Int64
     ) throws(StoreError) -> (count: Int, similar: [RecordSpace]) {
         func folded(_ path: [UInt8]) -> [UInt8] { path.map { $0 == UInt8(ascii: "/") ? 0 : ASCIIFold.lowercased($0) } }
         let (range, wanted) = (selection.range, folded(selection.space.path))
         let count = try database.countRecords(in: range, at: now).live
-        guard count == 0 else { return (count, []) }
+        let includesLowerSpaces = selection.isPrefix || count == 0
         var similar: [RecordSpace] = []
         try database.scan(
             "SELECT path FROM record_spaces WHERE NOT (path >= ?1 AND path < ?2) ORDER BY path",
             [.blob(range.lower), .blob(range.upper)]
         ) { row in
             let space = RecordSpace(path: row.blob(0))
-            if folded(space.path).starts(with: wanted), canRead(space.namespace) { similar.append(space) }
+            let path = folded(space.path)
+            let isSimilar = includesLowerSpaces ? path.starts(with: wanted) : path == wanted
+            if isSimilar, canRead(space.namespace) { similar.append(space) }
             return similar.count < Self.similarSpacesMax
         }
-        return (0, similar)
+        return (count, similar)
     }
 }

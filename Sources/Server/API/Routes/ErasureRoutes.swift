@@ -123,7 +123,7 @@ private enum Shapes {
         "derived?": .texts.described("From eraseMemory: the memories made from it, which may contain its text."),
         "warning?": .text.described("From eraseMemory: names the shards that derived does not cover."),
         "records?": .count.described("From eraseRecords: the number of live records that were selected."),
-        "similar_spaces?": Shape.list(.texts).described("If that is 0, up to 10 other spaces with a similar name."),
+        "similar_spaces?": Shape.list(.texts).described("Up to 10 spaces with a similar name, not erased."),
     ]).named("Erasure")
 
     static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(

@@ -21,7 +21,7 @@ public struct ErasureProgress: Sendable {
     public var derived: [String]?
     /// Names the shards that `derived` does not cover.
     public var warning: String?
-    /// From the call that erases records: how many were live and, if none, the spaces with similar names.
+    /// From the call that erases records: how many were live, and the other spaces with similar names.
     public var records: (count: Int, similar: [RecordSpace])?
 
     /// The ids of the members that have not finished.
