@@ -77,6 +77,19 @@ def main() -> None:
         expect_cluster(site, machines.call, {1: 1, 2: 2, 4: 4}, "first")
         passed("a dead node is replaced")
 
+        machines.kill(4)
+        shutil.rmtree(site.disk(4))
+        site.call(["certs", "create", "--nodes=5=10.0.0.4"], 0, {})
+        machines.serve(4, [
+            "serve", "--data-dir=/var/lib/mneme", "--certs=mneme-certs/node-5", "--require-keys", "--host=10.0.0.4",
+            "--raft-port=9177", "--join=https://10.0.0.1:9077", "--replaces=4"])
+        expect_cluster(site, machines.call, {1: 1, 2: 2, 4: 5}, "first")
+        # Members dial a removed node for some more seconds, and get the certificate of its replacement.
+        until("node 5 dials node 4", lambda: "is not for node 4" in site.log(4))
+        status = machines.call(1, ["cluster", "status"])
+        assert "no connection to node 4" not in status, status
+        passed("a replacement at the same address causes no warning about its certificate")
+
         machines.call(1, ["backup", "mneme.tar"])
         machines.call(2, store("second"))
         machines.kill(1, 2, 4)

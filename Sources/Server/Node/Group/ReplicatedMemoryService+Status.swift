@@ -49,7 +49,7 @@ extension ReplicatedMemoryService {
         status.health = membership.health
         status.webhookAttempts = context.webhooks.current
         status.storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
-        status.transport = await context.certificates.report(context.transport)
+        status.transport = await context.certificates.report(context.transport, core.configuration)
         status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
         status.models = store.modelState()
         status.vectors = vectorReport(of: status.models.current)
@@ -63,7 +63,7 @@ extension ReplicatedMemoryService {
 
     func metricsText() async -> String {
         let storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
-        let tls = await context.certificates.metricsText(context.transport)
+        let tls = await context.certificates.metricsText(context.transport, node.status.configuration)
         // The other metrics must be served even if the store cannot be read.
         let oldest = try? await read { (reader) throws(StoreError) in try reader.oldestRetained() }
         let retention = HealthMetrics.text(

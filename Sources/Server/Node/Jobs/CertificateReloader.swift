@@ -2,6 +2,7 @@ import Federation
 import Foundation
 import HTTPServer
 import Logging
+import Raft
 import RaftTCP
 import Service
 import Synchronization
@@ -134,7 +135,7 @@ final class CertificateReloader: Sendable {
     }
 
     /// - Returns: Nil if the node has no certificates.
-    func report(_ transport: TCPTransport) async -> TransportReport? {
+    func report(_ transport: TCPTransport, _ configuration: Configuration) async -> TransportReport? {
         var report = TransportReport()
         report.certificates = inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { use, info in
             TransportReport.Certificate(
@@ -153,6 +154,8 @@ final class CertificateReloader: Sendable {
         // This fails only if the transport has stopped, and then there are no peers to report.
         for peer in (try? await transport.statistics) ?? [] {
             if peer.isPlain { report.plainNodes.append(peer.node.rawValue) }
+            // A removed node is still dialed for some seconds, and its replacement may answer at the same address.
+            if configuration.wasRemoved(peer.node) { continue }
             // A peer that is down says nothing about certificates. The cluster's health reports it.
             guard forNodes != nil, !peer.isConnected, !peer.isUnreachable, let problem = peer.dialProblem else {
                 continue
@@ -162,8 +165,8 @@ final class CertificateReloader: Sendable {
         return report
     }
 
-    func metricsText(_ transport: TCPTransport) async -> String {
-        guard let report = await report(transport) else { return "" }
+    func metricsText(_ transport: TCPTransport, _ configuration: Configuration) async -> String {
+        guard let report = await report(transport, configuration) else { return "" }
         var text = PrometheusText(prefix: "mneme_tls_", labels: [("node", "\(transport.nodeID.rawValue)")])
         func gauge(_ name: String, _ help: String, _ samples: [(use: String, value: Int64)]) {
             text.family(name, .gauge, help)
