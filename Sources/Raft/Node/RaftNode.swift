@@ -328,6 +328,7 @@ public final class RaftNode: @unchecked Sendable {
         case .stateChanged(let role, let term, let leader):
             if role == .leader, lastRole != .leader { gauges.update { $0.elections += 1 } }
             if role != .leader, lastRole == .leader {
+                for notice in unawaited?.releaseNotices() ?? [] { transport.send(notice) }
                 perform(sender.abandonAll(nowNanoseconds: clock.monotonicNanoseconds()))
             }
             compactionFloor.hold(sender.heldIndex)

@@ -51,6 +51,13 @@ struct UnawaitedWork {
         return bytes <= Self.entryBytesMax
     }
 
+    /// Returns the held messages, which a former leader must send before any message of a later term.
+    mutating func releaseNotices() -> [RaftMessage] {
+        let notices = followers.compactMap(\.heldNotice)
+        followers = []
+        return notices
+    }
+
     /// Starts the next tick, and returns the messages to send now.
     mutating func tick() -> [RaftMessage] {
         hasAppliedInTick = false

@@ -43,6 +43,7 @@ final class NodeFixture: @unchecked Sendable {
     var core = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
     var nodeOptions = NodeOptions()
     var cut: Set<NodeID> = []
+    var onSend: (RaftMessage) -> Void = { _ in }
     private(set) var sentCount = 0
     private(set) var hosts: [NodeID: Host] = [:]
 
@@ -119,6 +120,7 @@ final class NodeFixture: @unchecked Sendable {
 
     private func deliver(_ message: RaftMessage) {
         sentCount += 1
+        onSend(message)
         guard !cut.contains(message.from), !cut.contains(message.to) else { return }
         time.schedule(afterNanoseconds: 200_000) { [self] in
             guard !cut.contains(message.from), !cut.contains(message.to) else { return }

@@ -46,6 +46,18 @@ import Testing
         }
     }
 
+    @Test(arguments: 2...6)
+    func `a former leader sends no held message after one of a later term`(writes: Int) throws {
+        var terms: [Term] = []
+        let (from, to) = (NodeID(leader), NodeID(follower))
+        fixture.onSend = { if $0.from == from, $0.to == to { terms.append($0.term) } }
+        for _ in 0..<writes { try write(on: leader) }
+        try fixture.node(leader).transferLeadership(to: to)
+        fixture.run(30)
+        #expect(fixture.leader == follower)
+        #expect(terms == terms.sorted())
+    }
+
     @Test func `reads and writes through a follower do not wait for a tick`() throws {
         for round in 1...5 {
             for _ in 0..<5 { try write(on: leader) }
