@@ -3,12 +3,15 @@
     offsite.py MNEME
 """
 import atexit
+import contextlib
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
+import time
+from http.client import HTTPConnection
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -88,6 +91,24 @@ def expect_failed_upload(machine: Machine, node: Node, cause: str, **variables: 
     assert node.call("GET", "/cluster/v1/registers/last-backup") == recorded
 
 
+def expect_identity_at_once(sandbox: Sandbox, backup: Path) -> None:
+    """Requests a backup from restored nodes as soon as they listen, before their first tick."""
+    for attempt in range(5):
+        data, port = sandbox.home / f"restored-{attempt}", free_port()
+        restore = [sandbox.mneme, "restore", f"--from={backup}", f"--data-dir={data}"]
+        subprocess.run(restore, env=sandbox.environment, check=True, capture_output=True)
+        node = Node(sandbox, port=port, data=str(data))
+        deadline, archive = time.monotonic() + 60, b""
+        while not archive:
+            assert time.monotonic() < deadline, node.log()
+            with contextlib.suppress(OSError), contextlib.closing(HTTPConnection("127.0.0.1", port)) as connection:
+                connection.request("GET", "/cluster/v1/backup")
+                response = connection.getresponse()
+                archive = response.read() if response.status == 200 else b""
+        assert re.search(rb'"cluster_identity": ?"[0-9a-f]{16}"', archive), "the backup has no cluster identity"
+        node.kill()
+
+
 def follow_recipe(sandbox: Sandbox) -> None:
     # The user's own storage and credentials must stay out of reach.
     sandbox.environment = {
@@ -133,6 +154,9 @@ def follow_recipe(sandbox: Sandbox) -> None:
     machine.run(SCHEDULE.replace("keep=168", "keep=1"))
     assert set(now) < set(machine.uploaded())
     passed("a new machine restores a backup, and keeps those of the former clusters")
+
+    expect_identity_at_once(sandbox, next((machine.root / "var/backups/mneme").glob("mneme-*.tar")))
+    passed("the first backup of a restored cluster has its identity")
 
     storage.kill()
     expect_failed_upload(machine, node, "connection refused")

@@ -19,6 +19,8 @@ final class NodeBackups: BackupSource {
         var copy: @Sendable () -> Result<StoreSnapshot, StoreError>
     }
 
+    private static let identityWait = Duration.seconds(2)
+
     private let store: MemoryStore
     private let applyQueue: any SerialQueue
     private let context: NodeContext
@@ -58,6 +60,7 @@ final class NodeBackups: BackupSource {
 
     /// - Returns: Nil if the store cannot pin another read at the moment.
     private func makeCopy(for client: (any WaitingClient)?) async throws(StoreError) -> Copy? {
+        try await waitForClusterIdentity()
         var manifest = BackupManifest()
         manifest.createdSeconds = context.clock.wallNanoseconds() / Timestamp.nanosecondsPerSecond
         guard
@@ -99,6 +102,16 @@ final class NodeBackups: BackupSource {
         manifest.stateBytes = Int(snapshot.sizeBytes)
         manifest.stateSHA256 = hexadecimal(snapshot.sha256)
         return Copy(manifest: manifest, path: snapshot.path, owner: self)
+    }
+
+    /// A new or restored cluster gets its identity a moment after it begins to serve, and a backup without one is
+    /// neither uploaded nor ever removed by `--keep`. The wait is limited, because a cluster with a low feature level
+    /// has no identity.
+    private func waitForClusterIdentity() async throws(StoreError) {
+        let deadline = ContinuousClock.now + Self.identityWait
+        while try Self.configuration(of: store.applied()).identity == 0, ContinuousClock.now < deadline {
+            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+        }
     }
 
     private static func configuration(of applied: AppliedState) throws(StoreError) -> Configuration {
