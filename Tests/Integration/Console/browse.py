@@ -111,10 +111,14 @@ class Looking(Visit):
         expect(page.get_by_role("searchbox")).to_be_focused()
         page.keyboard.type("deploy tuesdays")
         expect(page.locator(".results")).to_have_attribute("data-query", "deploy tuesdays")
+        answer = self.node.call("GET", "recall?context=deploy+tuesdays&explain=true&touch=false&limit=25")
+        hit = answer["memories"][0]
+        # The page reranks only after a pause in the typing, and not once a row has the focus.
+        if answer["mode"].endswith("+rerank"):
+            expect(page.locator(".finder .summary")).to_contain_text("reranked")
         page.keyboard.press("ArrowDown")
         page.keyboard.press("Enter")
         expect(page.locator(".byline")).to_contain_text("Written by ai:planner")
-        hit = self.node.call("GET", "recall?context=deploy+tuesdays&explain=true&touch=false&limit=25")["memories"][0]
         expect(page.locator(".sum tr", has_text="words").first).to_contain_text(f"{hit['explain']['words']:.3f}")
         expect(page.locator(".sum tr").last).to_contain_text(f"{hit['score']:.3f}")
         expect(page.locator(".lines li", has_text="contradicted by")).to_contain_text("Freeze during the autumn sale")
