@@ -88,8 +88,11 @@ enum InProcessCluster {
             raftPort: member.raftPort)
         var logger = Logger(label: "freshness")
         logger.logLevel = .error
+        var configuration = try ServeConfiguration(flags: flags, bootstrap: nil)
+        // Otherwise the nodes would load a reranker that the user has installed.
+        configuration.reranker.use = .off
         return NodeServer(
-            configuration: try ServeConfiguration(flags: flags, bootstrap: nil), logger: logger,
+            configuration: configuration, logger: logger,
             modelFiles: { _ in files }, openEmbedder: { _ in HashingEmbedder() })
     }
 }
