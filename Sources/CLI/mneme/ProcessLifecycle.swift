@@ -31,20 +31,21 @@ enum ProcessLifecycle {
         }
     }
 
+    /// Skips the exit handlers, which would tear down OpenSSL while another thread uses it. No output is buffered.
     static func end(_ code: Int32, saying message: String = "") -> Never {
         if isNode {
             DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(drainSeconds)) { _exit(code) }
             NodeOutput.drain()
         }
         if !message.isEmpty { Console.error(block: message) }
-        guard let failure = Console.outputFailure else { exit(code) }
+        guard let failure = Console.outputFailure else { _exit(code) }
         // A reader such as `head` closed the pipe on purpose, so no message is needed.
         if failure != EPIPE {
             Console.error(
                 "Error: cannot write to standard output: \(SystemText.error(failure)). The output is incomplete; "
                     + "whatever the command has changed stays changed")
         }
-        exit(code == ExitStatus.success ? ExitStatus.failure : code)
+        _exit(code == ExitStatus.success ? ExitStatus.failure : code)
     }
 }
 
