@@ -25,7 +25,7 @@ final class RecordSpool {
             file = fdopen(mkstemp(&name), "w+")
             guard file != nil, unlink(name) == 0 else { throw Self.failure }
         }
-        guard fwrite(record, 1, record.count, file) == record.count else { throw Self.failure }
+        guard let file, fwrite(record, 1, record.count, file) == record.count else { throw Self.failure }
         sizes.append(record.count)
     }
 

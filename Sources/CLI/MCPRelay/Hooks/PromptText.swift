@@ -46,7 +46,8 @@ enum PromptText {
         guard text.count > bytesMax else { return String(decoding: text, as: UTF8.self) }
         let half = (bytesMax - 1) / 2
         let cut = text.prefix(half + 1).lastIndex { !UTF8.isContinuation($0) } ?? text.startIndex
-        return String(
-            decoding: text[..<cut] + "\n".utf8 + text.suffix(half).drop(while: UTF8.isContinuation), as: UTF8.self)
+        let head = String(decoding: text[..<cut], as: UTF8.self)
+        let tail = String(decoding: text.suffix(half).drop(while: UTF8.isContinuation), as: UTF8.self)
+        return head + "\n" + tail
     }
 }

@@ -103,7 +103,7 @@ struct JSONConfigEditor {
         let last = elements(of: array).last
         let offset = tokens[last?.upperBound ?? array.lowerBound].range.upperBound
         let text = last == nil ? element : "," + lineEnd + "      " + element
-        return Array(bytes[..<offset]) + text.utf8 + bytes[offset...]
+        return Array(bytes[..<offset]) + Array(text.utf8) + Array(bytes[offset...])
     }
 
     /// Removes the member at a key path, if there is one.
@@ -198,7 +198,7 @@ struct JSONConfigEditor {
         } else if next.range.lowerBound == offset {
             text += lineEnd + String(repeating: "  ", count: depth - 1)
         }
-        return Array(bytes[..<offset]) + text.utf8 + bytes[offset...]
+        return Array(bytes[..<offset]) + Array(text.utf8) + Array(bytes[offset...])
     }
 
     /// Removes a member or an element, with its comma.

@@ -55,10 +55,11 @@ struct TimeParser {
         guard opener.number != nil || Self.openers.contains(opener.word) else { return nil }
         // A token joined to the previous one is part of a name or number, except in *mid-May* and `8 May,2023`.
         if let tie = self[position].joiner, tie != UInt8(ascii: ","), self[position - 1].word != "mid" { return nil }
-        if let date = dottedDate(at: position) { return date }
-        return numericDate(at: position) ?? daySpan(at: position) ?? namedDate(at: position)
-            ?? partOfMonth(at: position) ?? monthOrSeason(at: position) ?? year(at: position) ?? nearDay(at: position)
-            ?? ago(at: position) ?? trailingPeriod(at: position) ?? shifted(at: position)
+        // Swift 6.2 cannot type-check these alternatives as one expression.
+        let date = dottedDate(at: position) ?? numericDate(at: position) ?? daySpan(at: position)
+        let named = date ?? namedDate(at: position) ?? partOfMonth(at: position) ?? monthOrSeason(at: position)
+        if let absolute = named ?? year(at: position) { return absolute }
+        return nearDay(at: position) ?? ago(at: position) ?? trailingPeriod(at: position) ?? shifted(at: position)
     }
 
     /// All words that can start one of the patterns below.
