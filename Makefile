@@ -4,7 +4,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 # No target names a file.
-.PHONY: help help-all fetch $(shell awk -F: '/^[a-z-]+:.*\#\# / { print $$1 }' Makefile)
+.PHONY: help help-all toolchain fetch linters $(shell awk -F: '/^[a-z-]+:.*\#\# / { print $$1 }' Makefile)
 
 # Options that you can set, for example `make bench ARGUMENTS=--quick`.
 ARGUMENTS ?=
@@ -17,30 +17,25 @@ PACKED_INDEX ?= yes
 # A finished build from which `make wheel` links the executable. By default it makes an optimised build first.
 WHEEL_BUILD ?=
 
-BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev libpq-dev pkg-config
-TEST_PACKAGES := zip openssl curl python3 python3-venv jq sqlite3 gcc git
-LINT_PACKAGES := python3 flake8 mypy shellcheck cppcheck eslint node-typescript
+BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev libpq-dev pkg-config git
+TEST_PACKAGES := zip openssl curl python3 python3-venv jq sqlite3 gcc
+LINT_PACKAGES := git python3 flake8 mypy shellcheck cppcheck eslint node-typescript
 BENCH_PACKAGES := postgresql etcd-server etcd-client golang-go golang-etcd-server-dev
 # For network partitions in the kernel, which only root can create.
 NAMESPACE_PACKAGES := iproute2 nftables
-# ICU is needed only for its licence text, which Foundation's built-in copy lacks.
-PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
+# ICU is needed only for its licence text, which Foundation's built-in copy lacks. From Debian 13 on, the static
+# libcrypto needs zstd.
+PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev libzstd-dev
 # For clean systems and for containers without an engine. Debian 12 has neither Helm nor Docker Compose 2.
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 # For cross-compiling C. Clang and lld come with Swift, and an arm64 machine already has the libraries.
 ARM64_PACKAGES := qemu-user $(if $(filter aarch64,$(shell uname -m)),,libc6-dev-arm64-cross libgcc-12-dev-arm64-cross)
 
-# The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := scripts/test scripts/check-all scripts/jobs.py scripts/steps.py scripts/tiers.py Tests/Integration/processes.py $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/idle bench/mneme/watch bench/mneme/shards bench/mneme/agents bench/month/replay
-CHECKED_PYTHON += bench/chart
-# These import packages of the virtual environment.
-CHECKED_WITH_PACKAGES := $(wildcard Tests/Integration/SignIn/*.py) $(wildcard bench/postgres/*.py) Tests/Integration/Fleet/regions.py
-CHECKED_SHELL := Tests/Integration/ExternalModel/run scripts/test-crewai Tests/Integration/SharedIndex/with-pgvector $(wildcard packaging/debian/index/p*) bench/postgres/cluster bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
-CHECKED_SHELL += scripts/test-typescript Tests/Integration/SignIn/run packaging/collect Tests/Integration/Kernels/run
-CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h Sources/Support/CPostgres/shim.h Tests/Integration/Kernels/compare.c
-# Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
-CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,agents archive comparison \
-	erasure history leases linking live markdown overview record records zoom)
+# The files of a language that `make lint` checks.
+checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found no $(1) files))
+# Python that imports packages of the virtual environment, and Python tests without type annotations.
+WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/%
+UNTYPED := Tests/Integration/Runners/%
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
@@ -76,7 +71,7 @@ test: setup ## run the tests for every commit; TEST_ARGUMENTS='--filter RaftCore
 	@scripts/packages debian $(TEST_PACKAGES)
 	@scripts/test $(TEST_ARGUMENTS)
 
-check-all: ## run the slow tests and a short run of each campaign, for a release; ARGUMENTS='chaos sim' selects steps
+check-all: toolchain ## run the slow tests and a short run of each campaign, for a release; ARGUMENTS='chaos sim' selects steps
 	@scripts/packages debian python3 git
 	@scripts/check-all $(ARGUMENTS)
 
@@ -99,16 +94,19 @@ openapi: debug ## regenerate docs/openapi.json from the route table
 	@scripts/packages debian python3
 	@python3 Tests/Integration/ExternalTools/openapi.py $(DEBUG) --write
 
-format: ## format every Swift file
+format: toolchain ## format every Swift file
 	swift format --in-place --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
 
-setup: ## install the Debian packages that the build needs
+toolchain:
+	@scripts/prerequisites toolchain
+
+setup: toolchain ## install the Debian packages that the build needs
 	@scripts/packages debian $(BUILD_PACKAGES)
 
 fetch: setup
 	@scripts/packages fetch
 
-setup-all: ## install the Debian and Swift packages that the build, the tests and the linters need
+setup-all: toolchain ## install the Debian and Swift packages that the build, the tests and the linters need
 	@scripts/packages debian $(BUILD_PACKAGES) $(TEST_PACKAGES) $(LINT_PACKAGES) patch
 	@scripts/packages fetch
 
@@ -117,24 +115,29 @@ clean: ## remove all build products
 
 ##@ Test
 
-lint: ## run the linters, and check import rules, mutant patches and the bug catalogue
+# A target of its own, because `make` expands the whole recipe of `lint`, which needs Python, before it runs a line.
+linters: toolchain
+	@scripts/packages debian $(LINT_PACKAGES)
+
+lint: linters ## run the linters, and check import rules, mutant patches and the bug catalogue
 	swift format lint --strict --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
 	@scripts/tidy --self-test
 	@scripts/tidy
 	@scripts/mutants check
-	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
-	flake8 --max-line-length 120 $(CHECKED_PYTHON) $(CHECKED_WITH_PACKAGES) Tests/Integration/Runners
-	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
+	flake8 --max-line-length 120 $(call checked,python)
+	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(filter-out $(WITH_PACKAGES) $(UNTYPED),$(call checked,python))
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
 	MYPYPATH=Tests/Integration $(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
-		$(CHECKED_WITH_PACKAGES)
-	shellcheck --shell bash $(CHECKED_SHELL)
-	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
-	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
-	tsc --allowJs --noEmit --strict --target es2022 --moduleResolution node --skipLibCheck $(CHECKED_JAVASCRIPT)
+		$(filter $(WITH_PACKAGES),$(call checked,python))
+	shellcheck --shell bash $(call checked,shell)
+	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(call checked,c)
+	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(call checked,javascript)
+	@# `--checkJs` would also check the exempt files that these import.
+	@! grep --files-without-match '^// @ts-check' $(call checked,javascript) | sed 's|$$|: start it with // @ts-check|' | grep .
+	tsc --allowJs --noEmit --strict --target es2022 --moduleResolution node --skipLibCheck $(call checked,javascript)
 	NODE_PATH=/usr/share/nodejs eslint --format unix --ext .ts,.js,.cjs --ignore-pattern dist clients/typescript
 	tsc --noEmit --strict --project clients/typescript
 

@@ -45,7 +45,7 @@ SCRIPTS = {
     "python-arguments": (
         "release", "scripts/python-environment client && .build/python-client/bin/pytest --quiet " + ARGUMENTS_FILE),
     "demo": ("commit", '"$MNEME_EXECUTABLE" demo'),
-    "test-runners": ("commit", "python3 Tests/Integration/Runners/runners.py"),
+    "test-runners": ("commit", "cd Tests/Integration/Runners && python3 -m unittest *.py"),
     "openapi": ("commit", 'python3 Tests/Integration/ExternalTools/openapi.py "$MNEME_EXECUTABLE"'),
     "command-line": ("push", 'Tests/Integration/CommandLine/run "$MNEME_EXECUTABLE"'),
     "mcp-session": ("push", 'python3 Tests/Integration/MCPSession/session.py "$MNEME_EXECUTABLE" plain'),
