@@ -2,24 +2,18 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
-import TestCertificates
 import Testing
 
 /// Fixture helpers for `KeysEndToEndTests`.
 extension ProcessFixture {
-    /// Runs a shell script in which `mneme` connects to node 1, and `fails TEXT COMMAND` expects the command to fail
-    /// and print the text.
+    /// Runs a shell script in which `mneme` connects to node 1.
     fileprivate func shell(_ lines: String) async throws {
         let head = """
-            mneme() { '\(MnemeProcess.executable)' "$@"; }
-            fails() { words=$1; shift; if "$@" > said 2>&1; then return 1; fi; cat said; grep -q -- "$words" said; }
             export MNEME_ENDPOINTS=\(http(1)) MNEME_API_KEY=$(cat admin.key 2> /dev/null)
             export XDG_CONFIG_HOME="$PWD/config"
-            set -ex
 
             """
-        let done = try await Tool.run("sh", ["-c", head + lines], seconds: 120, in: path)
-        try #require(done.status == 0, "\(done.errors.suffix(400))\n\(done.output.suffix(400))")
+        try await ShellScript.run(head + lines, in: path)
     }
 }
 
@@ -55,12 +49,12 @@ extension ProcessFixture {
                 fails 'not a registered agent' mneme store -n agents/scout -T u -c c --api-key $token
                 mneme subtrees list | grep registered
                 mneme subtrees remove 'agents/**'
-                if grep -rqaF -e ${token##*.} n1 n2 *.log; then exit 1; fi
+                lacks ${token##*.} n1 n2 *.log
                 for op in fill-memory get-memory; do
                     mneme load --op $op --keys 2 --clients 1 --seconds 1 > load
                     grep '"errors":0' load
                 done
-                if grep -rqaF $key n1 n2 *.log; then exit 1; fi
+                lacks $key n1 n2 *.log
                 """)
             nodes[0].child.send(SIGKILL)
             _ = await nodes[0].ended()
@@ -152,7 +146,7 @@ extension ProcessFixture {
                 (XDG_CONFIG_HOME="$PWD/file"; fails 'No key was made' mneme keys create --agent a \(words))
                 mneme keys list | grep 'mode: open'
                 mneme keys create --agent ai:planner \(words) > printed 2> advice
-                if grep -F "$(cat config/mneme/admin-*.key)" printed advice; then exit 1; fi
+                lacks "$(cat config/mneme/admin-*.key)" printed advice
                 fails 'invalid API key' mneme list
                 eval "$(grep export advice)"
                 mneme keys list | grep 'ai:planner.*valid'

@@ -1,5 +1,4 @@
 import Foundation
-import TestCertificates
 import Testing
 
 /// What the hooks give to a conversation and what they capture of it, with a node that has no model.
@@ -9,10 +8,7 @@ struct HookMemoryTests {
         try await ProcessFixture.run { fixture in
             try await fixture.startNode(1)
             let head = #"""
-                for name in $(env | grep -Eo '^(MNEME|XDG|CLAUDE)_[A-Z_]*'); do unset $name; done
-                export HOME="$PWD" MNEME_ENDPOINTS=\#(fixture.http(1))
-                mneme() { '\#(MnemeProcess.executable)' "$@"; }
-                lacks() { if grep -- "$@"; then return 1; fi; }
+                export MNEME_ENDPOINTS=\#(fixture.http(1))
                 hook() {
                   printf '{"session_id":"%s","hook_event_name":"%s",%s}' "$@" |
                     mneme mcp hook --client claude --timeout 60
@@ -31,15 +27,13 @@ struct HookMemoryTests {
                 stop() { mneme mcp capture s.jsonl > said 2>&1 || true; cat said; mneme list --json > stored; }
                 holder() { mneme search "$1" --json | grep -Eo '"id": ?"[^"]*' | cut -d '"' -f 4; }
                 elsewhere() {
-                  unset MNEME_ENDPOINTS; export MNEME_EMBEDDINGS=off MNEME_IDLE_SECONDS=20
+                  unset MNEME_ENDPOINTS
                   mneme connection use personal; trap 'mneme personal stop' EXIT
                 }
-                set -ev
                 git init -q shop; cd shop; mneme mcp install --client claude --endpoints $MNEME_ENDPOINTS
 
                 """#
-            let done = try await Tool.run("sh", ["-c", head + lines], seconds: 180, in: fixture.path)
-            try #require(done.status == 0, "\(done.errors.suffix(500))\n\(done.output.suffix(500))")
+            try await ShellScript.run(head + lines, in: fixture.path)
         }
     }
 
@@ -290,7 +284,7 @@ struct HookMemoryTests {
             """
             mneme remember Hello; say user swordfish; say assistant Noted; capture; mneme export > all.json
             mneme records erase shop --no-wait; ln -s '\(MnemeProcess.executable)' ai-memory
-            ./ai-memory import < all.json; mneme records get shop mneme.project; mneme export | grep -q captured/
+            ./ai-memory import < all.json; mneme records get shop mneme.project; mneme export | grep -c captured/
             sed s/mneme.project/other/ all.json | ./ai-memory import 2>&1 | grep 'has records'
             """)
     }

@@ -1,24 +1,16 @@
 import Foundation
-import TestCertificates
 import Testing
 
 /// Runs `mneme mcp install`, its hooks and `mneme connection` as a user would, in an empty home directory.
 @Suite struct InstallEndToEndTests {
-    /// Runs a script. `says TEXT COMMAND...` requires the text in the command's output, which is then in `said`.
+    /// Runs a script whose commands use the personal node.
     func shell(_ lines: String, in fixture: ProcessFixture) async throws {
         let head = """
-            for name in $(env | grep -Eo '^(MNEME|XDG|CLAUDE|CODEX|GEMINI|SSH|WSL|VSCODE)_[A-Z_]*'); do unset $name; done
-            export HOME="$PWD" MNEME_EMBEDDINGS=off MNEME_IDLE_SECONDS=20
-            mneme() { '\(MnemeProcess.executable)' "$@"; }
-            says() { words=$1; shift; "$@" > said 2>&1 || true; cat said; grep -q -- "$words" said; }
-            lacks() { if grep -- "$@"; then return 1; fi; }
             trap 'mneme personal stop' EXIT
-            set -ev
             mneme connection use personal
 
             """
-        let done = try await Tool.run("sh", ["-c", head + lines], seconds: 120, in: fixture.path)
-        try #require(done.status == 0, "\(done.errors.suffix(700))\n\(done.output.suffix(900))")
+        try await ShellScript.run(head + lines, in: fixture.path)
     }
 
     @Test(arguments: ["cursor", "codex"])

@@ -16,7 +16,7 @@ test_mneme_help() {
     is man comm -23 <(ai-memory --help | grep -oP '^  \K[a-z][a-z-]+' | sort) <(mneme --help | grep -oP '^  \K[a-z-]+' | sort)
 }
 
-grep_or_nothing() { grep -E "$@" || true; }
+grep_or_nothing() { grep -E "$@" || [ $? = 1 ]; }
 
 test_mneme_reference_pages_are_current() {
     "$here/../../../scripts/cli-reference" --check "$root/bin/mneme"

@@ -111,7 +111,7 @@ test_as_mneme() {
 
 # escaped COMMAND…: the output has an escape sequence, no control character and no line that starts with the forged row.
 escaped() {
-    "$@" > "$HOME/out" 2>&1 || true
+    "$@" > "$HOME/out" 2>&1 || [ $? -lt 126 ] || return
     grep -qF '\u' "$HOME/out" && ! LC_ALL=C grep -qP '[\x00-\x1f\x7f]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]|^FORGED' "$HOME/out" && return
     echo "$*" | cat -v - "$HOME/out" >&2
     return 1

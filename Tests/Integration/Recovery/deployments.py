@@ -12,7 +12,7 @@ from manual import ROOT, Site, passed
 
 # A node runs in the background, until the shell ends.
 PRELUDE = r"""
-set -eu
+set -euo pipefail
 mneme() {
   [ "$1" = serve ] || { "$MNEME" "$@"; return; }
   : > "${N-0}.log"
