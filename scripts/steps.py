@@ -39,6 +39,11 @@ CONTAINERS = Requirement("root, namespaces and micromamba", f"{NAMESPACES.probe}
 PGVECTOR = Requirement("micromamba, or pgvector in POSTGRES_BIN", f'[ -n "$POSTGRES_BIN" ] || {MICROMAMBA.probe}')
 DEBIAN = Requirement("Debian's packages", "command -v dpkg-query")
 HISTORY = Requirement("the repository's history", "git cat-file -e 'ddd25f7^{commit}'")
+PLATFORMS = "Tests/Integration/Platforms"
+CHROOT = Requirement("root and namespaces on Debian", f"{NAMESPACES.probe} && {DEBIAN.probe}")
+OLDEST_SWIFT = Requirement(
+    f"{CHROOT.description} for x86-64, and that Debian unstable still offers the oldest supported Swift",
+    f'{CHROOT.probe} && [ "$(uname -m)" = x86_64 ] && ! {PLATFORMS}/arm64 --withdrawn')
 HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
 MUTANTS = ("build", "build-mutants")
@@ -117,6 +122,8 @@ STEPS = [
     campaign("try-regions", "--agents 1000", Load.EXCLUSIVE),
     campaign("try-external-model", load=Load.EXCLUSIVE, requires=MICROMAMBA),
     campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR),
+    Step("fresh-machine", f"make fetch && {PLATFORMS}/fresh-machine", Load.EXCLUSIVE, (), CHROOT),
+    Step("arm64", f"{PLATFORMS}/arm64 .build/release/mneme .build/test-models", Load.EXCLUSIVE, requires=OLDEST_SWIFT),
 
     campaign("lint-workflows", load=Load.BACKGROUND, builds=(), requires=MICROMAMBA),
     campaign("test-neon", load=Load.BACKGROUND, builds=()),

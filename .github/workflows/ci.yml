@@ -25,3 +25,17 @@ jobs:
       # The checkout belongs to another user than the container's root.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # The README's two commands, with another C library and the oldest supported Swift.
+  ubuntu:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: swift:6.2-noble
+      options: --init
+    steps:
+      - uses: actions/checkout@v6
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: scripts/packages debian make
+      - run: make demo
+      - run: make test

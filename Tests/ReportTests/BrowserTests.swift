@@ -79,6 +79,7 @@ struct BrowserTests {
         #expect(root(document).contains("data-drawn=\"3\""))
         // Two runs have a recovery time and three have a share of unknown outcomes. Each chart mark and each row is a
         // link.
-        #expect(document.split(separator: "href=\"./run.html\"").count - 1 == 2 + 3 + 3)
+        let linkCount = document.split(separator: "href=\"./run.html\"").count - 1
+        #expect(linkCount == 8)
     }
 }
