@@ -62,19 +62,21 @@ public struct TestCertificates: Sendable {
         // Use our own request configuration, because the system's differs between machines.
         _ = try write("[req]\ndistinguished_name = name\n[name]\n", to: "request.cnf")
         try await request("authority", "Test authority")
-        try await sign("authority", "basicConstraints = critical, CA:TRUE", by: nil)
+        try await sign("authority", "basicConstraints = critical, CA:TRUE\nkeyUsage = critical, keyCertSign", by: nil)
         let names = [
             ("server", "DNS:localhost, DNS:*.example.com, IP:127.0.0.1, IP:::1"),
             ("names", "DNS:localhost, DNS:127.0.0.1"), ("address", "IP:127.0.0.1"), ("expired", "DNS:localhost"),
         ]
         for (name, subjects) in names {
             try await request(name, "localhost")
-            try await sign(name, "subjectAltName = \(subjects)", by: "authority", days: name == "expired" ? -1 : 30)
+            try await sign(name, "subjectAltName = \(subjects)", by: "authority", days: name == "expired" ? 0 : 30)
         }
         for name in ["self", "client", "stranger"] {
             try await request(name, name)
-            try await sign(name, "subjectAltName = DNS:localhost", by: nil, days: name == "client" ? -1 : 30)
+            try await sign(name, "subjectAltName = DNS:localhost", by: nil, days: name == "client" ? 0 : 30)
         }
+        // OpenSSL 3.4 and later refuse a negative number of days, so these expire in the second of their creation.
+        try await Task.sleep(for: .seconds(1))
     }
 
     private func request(_ name: String, _ subject: String) async throws {

@@ -21,7 +21,7 @@ struct HookMemoryTests {
                   parent=$id
                 }
                 capture() {
-                  mneme mine --min-messages 2 -n ${1:-shop}/conversations s.jsonl
+                  mneme mine --min-messages 2 -n ${1:-shop}/conversations s.jsonl || return
                   mneme list -n ${1:-shop}/conversations --json > stored
                 }
                 stop() { mneme mcp capture s.jsonl > said 2>&1 || true; cat said; mneme list --json > stored; }
@@ -143,7 +143,7 @@ struct HookMemoryTests {
             mneme erase --no-wait $(holder swordfish); mneme records erase shop/conversations --no-wait
             mneme remember Hello; mneme project move shop store
             for project in store shop; do
-              capture $project 2>&1 | grep 'error: .* left out'
+              fails 'error: .* left out' capture $project
               capture $project; lacks swordfish stored; grep -q Uncaptured stored
             done
             """)
@@ -178,7 +178,7 @@ struct HookMemoryTests {
             mneme retention --stream-changes 1000 --namespace-changes 0
             mkdir notes; for note in $(seq 1010); do echo "Fact $note" > notes/$note.md; done
             mneme mine notes; say user Uncaptured
-            capture 2>&1 | grep 'error: .* left out'
+            fails 'error: .* left out' capture
             capture; lacks swordfish stored; grep -q Uncaptured stored
             """)
     }
@@ -190,7 +190,7 @@ struct HookMemoryTests {
             \(remainder); say user 'The door opens with swordfish'; say assistant Noted; capture
             mneme erase --no-wait $(holder swordfish); mneme records erase shop/conversations --no-wait
             mneme export > all.json; elsewhere; mneme import all.json; say user Thanks
-            capture 2>&1 | grep 'error: .* left out'
+            fails 'error: .* left out' capture
             capture; lacks swordfish stored; grep -q Thanks stored
             say user Running; sed -E 's/"id": ?"..../"id":"0000/g; s/"namespace": ?"/&x/g' all.json > more.json
             mneme import more.json; say assistant Done; capture; grep -q Running stored
@@ -204,7 +204,7 @@ struct HookMemoryTests {
             say user 'The door opens with swordfish'; say assistant Noted; capture
             mneme erase --no-wait $(holder swordfish); elsewhere; mkdir -p -m 700 ~/.local/share/mneme
             mneme restore --from early.tar --data-dir ~/.local/share/mneme/data
-            capture 2>&1 | grep 'error: .* left out'
+            fails 'error: .* left out' capture
             say user Thanks; mneme personal stop; capture; lacks swordfish stored; grep -q Thanks stored
             """)
     }
@@ -223,7 +223,7 @@ struct HookMemoryTests {
             """
             mneme remember Hello; admin=$(mneme keys create --agent ada --may admin)
             export MNEME_API_KEY=$(mneme keys create --api-key $admin --agent bob --may write --in shop --in store)
-            mneme project move shop store 2>&1 | grep 'nothing was moved'
+            fails 'nothing was moved' mneme project move shop store
             """)
     }
 
@@ -285,7 +285,7 @@ struct HookMemoryTests {
             mneme remember Hello; say user swordfish; say assistant Noted; capture; mneme export > all.json
             mneme records erase shop --no-wait; ln -s '\(MnemeProcess.executable)' ai-memory
             ./ai-memory import < all.json; mneme records get shop mneme.project; mneme export | grep -c captured/
-            sed s/mneme.project/other/ all.json | ./ai-memory import 2>&1 | grep 'has records'
+            sed s/mneme.project/other/ all.json | fails 'has records' ./ai-memory import
             """)
     }
 

@@ -3,10 +3,13 @@
     mixed_cluster.py NATIVE MODELS EMULATOR…
 """
 
+import json
 import re
 import shlex
 import sys
+import uuid
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -37,6 +40,22 @@ def write_launcher(sandbox: Sandbox, emulator: list[str]) -> None:
     sandbox.mneme = str(launcher)
 
 
+def call(node: Node, method: str, path: str, body: object = None) -> Any:
+    """Retries after 503, because an emulated node can exceed its own timeouts."""
+    headers = {} if body is None else {"Idempotency-Key": str(uuid.uuid4())}
+
+    def attempt() -> str | None:
+        status, text = request(node.port, method, path, body, headers)
+        assert status < 300 or status == 503, (status, text)
+        return None if status == 503 else text
+
+    return json.loads(until(f"{method} {path}", attempt, SECONDS))
+
+
+def store(node: Node, title: str, content: str) -> str:
+    return str(call(node, "POST", "/api/v1/memories", {"title": title, "content": content})["id"])
+
+
 def metric(node: Node, name: str) -> float:
     return float(re.findall(rf"^{name} (\S+)", request(node.port, "GET", "/metrics")[1], re.MULTILINE)[0])
 
@@ -49,19 +68,19 @@ def wait_until_ready(cluster: Cluster) -> None:
 def check_answers(cluster: Cluster, stored: dict[str, set[str]]) -> None:
     for node in cluster.nodes:
         for word, ids in stored.items():
-            found = node.call("GET", f"/api/v1/search?q={quote(word)}")["results"]
+            found = call(node, "GET", f"/api/v1/search?q={quote(word)}")["results"]
             assert {row["id"]: row["content"] for row in found} == dict.fromkeys(ids, TEXTS[word]), (word, found)
 
         # The question shares no word with its answer.
         path = "/api/v1/recall?limit=1&context=weekday+for+shipping+releases"
         until(
             "a recall by meaning",
-            lambda: [row["content"] for row in node.call("GET", path)["memories"]] == [TEXTS["Tuesdays"]], SECONDS)
+            lambda: [row["content"] for row in call(node, "GET", path)["memories"]] == [TEXTS["Tuesdays"]], SECONDS)
 
 
 def check_digests(cluster: Cluster) -> None:
     def are_equal() -> bool:
-        reports = [node.call("GET", "/cluster/v1/digests?tables=true") for node in cluster.nodes]
+        reports = [call(node, "GET", "/cluster/v1/digests?tables=true") for node in cluster.nodes]
         digests = [(report["recent"][-1:], report["tables"]) for report in reports]
         return all(digests[0]) and digests.count(digests[0]) == len(digests)
 
@@ -73,14 +92,14 @@ def send_snapshot(cluster: Cluster, sender: int, receiver: int) -> None:
     leader = cluster.nodes[sender]
     cluster.run("cluster", "transfer", str(sender + 1), attempts=10)
     cluster.nodes[receiver].kill()
-    erased = leader.store("erased")
+    erased = store(leader, "erased", "text")
     index = metric(leader, "mneme_raft_commit_index")
-    leader.call("POST", f"/api/v2/memories/{erased}/erase", {})
-    until("the log is compacted", lambda: leader.call("GET", "/cluster/v1/status")["first_index"] > index, SECONDS)
+    call(leader, "POST", f"/api/v2/memories/{erased}/erase", {})
+    until("the log is compacted", lambda: call(leader, "GET", "/cluster/v1/status")["first_index"] > index, SECONDS)
     sent = metric(leader, "mneme_raft_snapshots_sent_total")
     cluster.restart(receiver)
     wait_until_ready(cluster)
-    until("a snapshot was sent", lambda: metric(leader, "mneme_raft_snapshots_sent_total") > sent)
+    until("a snapshot was sent", lambda: metric(leader, "mneme_raft_snapshots_sent_total") > sent, SECONDS)
     assert metric(cluster.nodes[receiver], "mneme_raft_snapshots_installed_total") > 0
 
 
@@ -96,7 +115,7 @@ def main() -> None:
         for sender, receiver in (0, EMULATED), (EMULATED, 0):
             send_snapshot(cluster, sender, receiver)
             for word, text in TEXTS.items():
-                stored[word] |= {node.store(f"{word} {sender} {node.port}", text) for node in cluster.nodes}
+                stored[word] |= {store(node, f"{word} {sender} {node.port}", text) for node in cluster.nodes}
             check_answers(cluster, stored)
             check_digests(cluster)
             print(f"After a snapshot from node {sender + 1} to node {receiver + 1}: right answers and equal digests")

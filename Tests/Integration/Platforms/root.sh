@@ -1,5 +1,5 @@
 # Functions for a Debian system in the directory $root, shared by the scripts beside this file. They need root.
-# shellcheck disable=SC2154 # The script that sources this file sets $root.
+# shellcheck disable=SC2034,SC2154 # The script that sources this file sets $root, and uses the variables.
 
 mirror=${MNEME_TRY_MIRROR:-http://deb.debian.org/debian}
 
@@ -36,6 +36,5 @@ copy_repositories() {
 }
 
 # Clones that commit into ~/mneme, or updates the clone of an earlier run.
-# shellcheck disable=SC2034
 clone='cd && { [ -d mneme ] || git clone --quiet /srv/mneme.git; } && cd mneme &&
   git fetch --quiet --depth=1 && git reset --quiet --hard origin/main'

@@ -12,7 +12,7 @@ class Prerequisites(Checkout):
         for name in "Makefile", "Package.swift":
             shutil.copy(ROOT / name, self.path)
         (self.path / "bin").mkdir()
-        for name in "awk", "bash", "dirname", "git", "make", "sed", "sort":
+        for name in "awk", "bash", "dirname", "git", "make", "realpath", "sed", "sort":
             (self.path / "bin" / name).symlink_to(shutil.which(name))
         self.program("uname", "echo Linux")
         self.program("pkg-config", "true")
