@@ -314,7 +314,7 @@ let tests: [Target] = [
         dependencies: [
             "Client", "ClusterTools", "CSQLite", "Drills", "Harness", "Import", "JSON", "LegacyCLI", "LegacyPeer",
             "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "Randomness", "ShimState", "TestCertificates",
-        ]),
+        ], exclude: ["prelude.sh"]),
     .testTarget(
         name: "FederationTests",
         dependencies: [
@@ -370,7 +370,8 @@ let tests: [Target] = [
     .testTarget(
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
     .testTarget(
-        name: "StateMachineTests", dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "VectorIndex"]),
+        name: "StateMachineTests", dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "VectorIndex"],
+        exclude: ["Releases/Logs"]),
     .testTarget(
         name: "StoreSimulationTests",
         dependencies: [
