@@ -45,6 +45,7 @@ public struct RunReport: Sendable {
             \(ResultsSection(findings: findings).markup)
             \(CounterExampleSection(findings: findings, run: run).markup)
             \(ChartSection(run: run, embedded: findings.embedded).markup)
+            \(HealthSection(service: ServiceHistory(history.events)).markup)
             \(FaultSection(run: run, skipped: history.header["skipped"]?.arrayValue ?? []).markup)
             \(RunSection(header: history.header, command: command, extras: extras).markup)
             </main>

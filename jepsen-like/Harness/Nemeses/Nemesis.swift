@@ -62,7 +62,7 @@ extension Nemesis {
 
 /// The registry of all nemeses.
 public enum Nemeses {
-    public static let all: [any Nemesis] = randomized + directed
+    public static let all: [any Nemesis] = randomized + directed + lasting
 
     /// Nemeses that pick their targets and timing at random.
     private static let randomized: [any Nemesis] = [
@@ -81,19 +81,25 @@ public enum Nemeses {
         LastCopiesNemesis(.damage), LastCopiesNemesis(.newFile),
         StrangerNemesis(), SilentLogNemesis(), RootDownNemesis(),
     ]
+    /// Nemeses that make nodes slow for long, and end none. A run with one of them has a `ServiceMonitor`.
+    static let lasting: [any Nemesis] = [
+        SlowDisksNemesis(.slow), SlowDisksNemesis(.hungMinority), SlowDisksNemesis(.hungMajority), NarrowLinkNemesis(),
+        OverloadNemesis(),
+    ]
 
     /// Returns whether the fault uses the preload libraries. `install-cut` also works without them, but then does not
     /// cut power.
     static func wantsShims(_ name: String) -> Bool { shimmed.contains(name) || name.hasPrefix("last-copies") }
     private static let shimmed: Set<String> = [
         "clock", "clock-ahead", "disk-full", "sync-error", "disk-stall", "power", "blackout", "cut-election",
-        "install-cut", "crowded-disk",
+        "install-cut", "crowded-disk", "slow-disks", "hung-minority", "hung-majority",
     ]
 
     /// Returns whether the fault needs the proxy, and therefore cannot run with network namespaces.
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
         "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
+        "narrow-link",
     ]
 
     /// The faults that make no assumption about the number of Raft groups.

@@ -16,6 +16,8 @@ public struct LinkRule: Hashable, Sendable {
     public var cut = Cut.open
     /// The range of the delay that is added to every message.
     public var delayMilliseconds: ClosedRange<Int> = 0...0
+    /// The rate at which the link carries messages, or nil for no limit. Those that wait are all buffered.
+    public var bytesPerSecond: Int?
     /// The number of messages dropped per thousand.
     public var lossPerMille = 0
     public var duplicatesPerMille = 0
@@ -49,6 +51,7 @@ public struct LinkRule: Hashable, Sendable {
 /// Counts what the proxy did to the messages and connections of one link.
 public struct LinkCounters: Hashable, Sendable {
     public var forwarded = 0
+    public var forwardedBytes = 0
     public var dropped = 0
     public var held = 0
     public var resets = 0

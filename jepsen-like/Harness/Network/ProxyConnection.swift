@@ -203,16 +203,21 @@ final class ProxyConnection: ChannelInboundHandler {
             send(late, rule, &counters)
         }
         counters.forwarded += 1
+        counters.forwardedBytes += message.readableBytes
     }
 
     private func send(_ message: ByteBuffer, _ rule: LinkRule, _ counters: inout LinkCounters) {
-        guard rule.delayMilliseconds.upperBound > 0 || lastDeparture > .now() else {
+        let isDelayed = rule.delayMilliseconds.upperBound > 0 || rule.bytesPerSecond != nil
+        guard isDelayed || lastDeparture > .now() else {
             back?.write(message, promise: nil)
             return
         }
-        if rule.delayMilliseconds.upperBound > 0 { counters.delayed += 1 }
+        if isDelayed { counters.delayed += 1 }
         let delay = Int.random(in: rule.delayMilliseconds, using: &core.rng)
         lastDeparture = max(lastDeparture, .now() + .milliseconds(Int64(delay)))
+        if let rate = rule.bytesPerSecond {
+            lastDeparture = lastDeparture + .microseconds(Int64(message.readableBytes * 1_000_000 / rate))
+        }
         core.loop.assumeIsolated().scheduleTask(deadline: lastDeparture) {
             self.back?.writeAndFlush(message, promise: nil)
         }

@@ -20,11 +20,13 @@ public struct CheckerSuite: Sendable {
             return ([judgement], [], [])
         }
         // These nemesis events are observations and markers, not faults.
-        let (availability, recoveries) = AvailabilityChecker.check(events, ignoredKinds: ["status", "leader", "final"])
+        let observations = ServiceHistory.functions.union(["status", "leader", "final"])
+        let (availability, recoveries) = AvailabilityChecker.check(events, ignoredKinds: observations)
+        let service = ServiceHistory(events).map { [ProgressChecker.check($0), HealthChecker.check($0)] } ?? []
         var limits = LinearizabilityLimits()
         if sabotage == .tiredSearch { limits.stepsMax = 10 }
         let own = workload.check(calls, limits: limits)
-        return (own + [StatisticsChecker.check(calls), availability], calls, recoveries)
+        return (own + [StatisticsChecker.check(calls), availability] + service, calls, recoveries)
     }
 
     /// Checks a history from another harness, which can be assumed to contain only the operations themselves.

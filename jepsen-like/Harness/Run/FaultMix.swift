@@ -1,6 +1,6 @@
 /// A named group of related faults.
 ///
-/// Each mix is a column of the test matrix and must fit into 30 seconds. Every fault belongs to a mix, except those
+/// Each mix is a column of the test matrix and should fit into 30 seconds. Every fault belongs to a mix, except those
 /// that are special cases of another, or need a test build, a mesh or a fleet.
 public struct FaultMix: Sendable {
     public var name: String
@@ -9,7 +9,10 @@ public struct FaultMix: Sendable {
     /// The variant of this mix for small disks. It adds `install`, so that followers need snapshots, and replaces
     /// `disk-full`, which allows a node to exit, with `crowded-disk`, which does not.
     public var onSmallDisks: FaultMix {
-        FaultMix(name: name, faults: faults.map { $0 == "disk-full" ? CrowdedDiskNemesis.kind : $0 } + ["install"])
+        // These two would outgrow the disks, or take minutes to send what the disks were filled with.
+        let fitting = faults.filter { $0 != "overload" && $0 != "narrow-link" }
+        return FaultMix(
+            name: name, faults: fitting.map { $0 == "disk-full" ? CrowdedDiskNemesis.kind : $0 } + ["install"])
     }
 
     public static let all = [
@@ -23,5 +26,8 @@ public struct FaultMix: Sendable {
         FaultMix(name: "copies", faults: ["last-copies", "cut-election", "restored"]),
         FaultMix(name: "members", faults: ["members", "install-cut", "partition", "kill"]),
         FaultMix(name: "decay", faults: ["corruption", "clock", "kill"]),
+        FaultMix(name: "slow", faults: ["slow-disks", "narrow-link"]),
+        FaultMix(name: "hung", faults: ["hung-minority", "hung-majority"]),
+        FaultMix(name: "overload", faults: ["overload"]),
     ]
 }

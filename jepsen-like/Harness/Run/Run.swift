@@ -148,11 +148,13 @@ public struct Run: Sendable {
         let following = Task { await disks?.growWithData(bed) }
         defer { following.cancel() }
         async let working: [Worker] = ClientPool(bed: bed, workload: workload, options: options).work()
+        async let probing: Void = ServiceMonitor(bed: bed, faults: options.faults)?.run() ?? ()
         await pause(.seconds(1))
         let injecting = await attempt { () async throws(HarnessError) in
             try await schedule.run(for: .seconds(options.seconds), proofTime: options.proofTime)
         }
         bed.stopClients()
+        await probing
         var workers = await working
         log("healing the cluster and running the final reads")
         var recovery = CheckResult("recovery")

@@ -47,6 +47,11 @@ struct FaultDescription {
         "crowded-disk": FaultDescription(
             "another program filled a disk", "Another program temporarily used up the free space of a disk."),
         "disk-full": FaultDescription("a disk was full", "A node could not write to its disk."),
+        "slow-disks": FaultDescription("disks were slow", "Every sync on all or some nodes took up to 1.1 seconds."),
+        "hung-minority": FaultDescription("a disk hung", "No sync completed on a minority of the nodes."),
+        "hung-majority": FaultDescription("most disks hung", "No sync completed on a majority of the nodes."),
+        "narrow-link": FaultDescription("a link was narrow", "A follower got a snapshot at 3 Mbit/s."),
+        "overload": FaultDescription("an import ran", "32 clients each stored 1,000 memories at once."),
         "disk-stall": FaultDescription("a disk was slow", "Disk syncs on a node stalled for up to a few seconds."),
         "sync-error": FaultDescription(
             "a disk sync failed", "A disk sync returned an error, and the unsynced data was lost."),
@@ -116,6 +121,8 @@ enum CheckerDescription {
         case "erasure": "Erased text is in no response, and in no file once the erasure is complete."
         case "records": "Writes and reads of several records are atomic, and take effect in real-time order."
         case "routing": "Moves finish, and no client is refused or sent elsewhere because of one."
+        case "progress": "While a majority stores entries, patient clients are served, and elections are few."
+        case "health": "What the nodes report about their health agrees with what clients got."
         case "availability": "After a fault, operations succeed again within the time limit."
         default: nil
         }

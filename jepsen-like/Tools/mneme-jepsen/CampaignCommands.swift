@@ -7,11 +7,11 @@ import Harness
 struct ChaosCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "chaos",
-        abstract: "Run a nine-minute overall test, with a different workload and faults in each run.")
+        abstract: "Run a ten-minute overall test, with a different workload and faults in each run.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Duration of the fault phase in each of the thirteen runs, in seconds.")
-    var seconds = 25
+    @Option(help: "Duration of the fault phase in each of the sixteen runs, in seconds.")
+    var seconds = 20
 
     func run() async throws {
         let mixes = Dictionary(uniqueKeysWithValues: FaultMix.all.map { ($0.name, $0) })
@@ -19,7 +19,7 @@ struct ChaosCommand: AsyncParsableCommand {
             ("register", "processes"), ("list-append", "network"), ("bank", "disks"), ("memories", "members"),
             ("set", "copies"), ("counter", "late"), ("webhooks", "processes"), ("governance", "decay"),
             ("watch", "members"), ("leases", "network"), ("history", "disks"), ("erasure", "processes"),
-            ("records", "network"),
+            ("records", "network"), ("register", "slow"), ("set", "hung"), ("counter", "overload"),
         ]
         let cells = pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(

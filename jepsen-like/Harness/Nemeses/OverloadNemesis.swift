@@ -1,0 +1,106 @@
+import Client
+import JSON
+import Randomness
+
+/// Sends many bulk stores at once, as a parallel import does, from clients that never retry.
+///
+/// Every memory must be stored once. Meanwhile every node must stay ready and serve small reads, and a lease must last.
+struct OverloadNemesis: Nemesis {
+    let name = "overload"
+    let summary = "32 clients each store 1,000 memories of 1.4 KB at once"
+    let holdMilliseconds = 0...0
+    private static let clients = 32
+    private static let memoriesPerClient = 1_000
+
+    /// The results of one kind of small request.
+    private struct Tally {
+        var sent = 0
+        var failed = 0
+        var longest = Duration.zero
+    }
+
+    func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) }
+
+    func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
+        let nodes = Targets.running(bed)
+        let endpoints = nodes.map(bed.database.endpoint)
+        let namespace = "import-\(bed.uniqueNumber())"
+        let requests = (0..<Self.clients).map { Self.bulkStore(namespace, client: $0, &rng) }
+        let lease = "/api/v2/leases/\(namespace)"
+        guard let first = endpoints.first,
+            let token = await NodeConnection(first).json(.post(lease, ["ttl_secs": 10]).by("importer"))?["token"]
+        else { return nil }
+        let renewal = ClientRequest.post(lease + "/renew", ["token": token]).by("importer")
+        return InjectedFault(nodes: nodes, detail: bed.serving()) {
+            await Self.run(requests, into: namespace, beside: renewal, on: endpoints)
+        }
+    }
+
+    private static func run(
+        _ requests: [ClientRequest], into namespace: String, beside renewal: ClientRequest, on endpoints: [Endpoint]
+    ) async -> JSONValue {
+        let read = ClientRequest(method: "GET", target: "/api/v1/memories?namespace=none&limit=1")
+        let watchers = [
+            ("small reads", 1, Task { await repeating(read, on: endpoints) }),
+            (
+                "readiness probes", 0,
+                Task { await repeating(ClientRequest(method: "GET", target: "/readyz"), on: endpoints) }
+            ),
+            ("lease renewals", 0, Task { await repeating(renewal, on: [endpoints[0]]) }),
+        ]
+        let began = ContinuousClock.now
+        let stores = requests.enumerated().map { number, request in
+            Task { await NodeConnection(endpoints[number % endpoints.count]).json(request, within: .seconds(70)) }
+        }
+        var created = 0
+        for store in stores { created += await store.value?["created"]?.integerValue ?? 0 }
+        var evidence = JSONObject([("import_ms", .integer((ContinuousClock.now - began).milliseconds))])
+        var failures: [String] = []
+        for (name, percentMax, watcher) in watchers {
+            watcher.cancel()
+            let tally = await watcher.value
+            evidence[name] = .string("\(tally.sent), of up to \(tally.longest.milliseconds) ms")
+            if 100 * tally.failed > percentMax * tally.sent {
+                failures.append("\(tally.failed) of \(tally.sent) \(name) failed")
+            }
+        }
+        let listed = await NodeConnection(endpoints[0]).json(ClientRequest(method: "GET", target: "/api/v1/namespaces"))
+        let row = listed?["namespaces"]?.arrayValue?.first { $0["namespace"]?.stringValue == namespace }
+        let stored = row?["count"]?.integerValue ?? 0
+        if created != clients * memoriesPerClient || stored != created {
+            failures.append(
+                "\(created) of \(clients * memoriesPerClient) memories were acknowledged, and \(stored) found")
+        }
+        evidence["failures"] = .array(failures.map(JSONValue.string))
+        return .object(evidence)
+    }
+
+    /// Sends the request to each node ten times a second, without waiting for responses, until the task is cancelled.
+    private static func repeating(_ request: ClientRequest, on endpoints: [Endpoint]) async -> Tally {
+        var attempts: [Task<Duration?, Never>] = []
+        repeat {
+            attempts += endpoints.map { endpoint in
+                Task { [began = ContinuousClock.now] in
+                    await NodeConnection(endpoint).json(request).map { _ in .now - began }
+                }
+            }
+        } while await pause(.milliseconds(100))
+        var tally = Tally(sent: attempts.count)
+        for attempt in attempts {
+            if let time = await attempt.value { tally.longest = max(tally.longest, time) } else { tally.failed += 1 }
+        }
+        return tally
+    }
+
+    private static func bulkStore(_ namespace: String, client: Int, _ rng: inout SplitMix64) -> ClientRequest {
+        let sentences = (0..<500).map { _ in (0..<20).map { _ in "w\(rng.next(below: 90_000))" }.joined(separator: " ")
+        }
+        let memories = (0..<memoriesPerClient).map { number -> JSONValue in
+            let content = (0..<10).map { _ in rng.pick(sentences) }.joined(separator: ". ")
+            return [
+                "title": .string("\(client)-\(number)"), "content": .string(content), "namespace": .string(namespace),
+            ]
+        }
+        return .post("/api/v1/memories/bulk", .array(memories))
+    }
+}
