@@ -232,6 +232,7 @@ sim: fetch ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile
 	@$(SIMULATOR) bench
 	@$(SIMULATOR) determinism --seeds 1..100
 	@$(SIMULATOR) ledger
+	@$(SIMULATOR) scenario --seeds 1..20
 	@$(SIMULATOR) run $(or $(ARGUMENTS),--seeds 1..1000)
 	@$(SIMULATOR) store --seeds 1..40
 	@$(SIMULATOR) store --small-disks --seeds 1..40

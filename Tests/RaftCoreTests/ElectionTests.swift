@@ -255,7 +255,7 @@ import Testing
         node.propose(1)
         let write = node.persists.last?.sequence ?? 0
         for _ in 0..<(options.electionTimeoutTicks + 1) {
-            node.receive(.heartbeatReply(HeartbeatReply(round: 0)), term: 1)
+            node.receive(.heartbeatReply(HeartbeatReply(round: 0, matched: LogIndex(2))), term: 1)
             node.tick()
         }
         #expect(node.core.role == .follower)

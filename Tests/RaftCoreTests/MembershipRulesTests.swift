@@ -109,7 +109,7 @@ import Testing
         var rounds = CatchUp(target: LogIndex(100), startedTicks: 0)
         func observe(_ match: UInt64, _ last: UInt64, _ now: UInt64, silent: Bool = false) -> Bool {
             rounds.observe(
-                match: LogIndex(match), lastIndex: LogIndex(last), nowTicks: now, timeoutTicks: 10, isSilent: silent)
+                match: LogIndex(match), lastIndex: LogIndex(last), nowTicks: now, timeoutTicks: 10, isWorking: !silent)
             return rounds.isCaughtUp
         }
         #expect(!observe(50, 200, 10))

@@ -15,14 +15,14 @@ extension RaftCore {
         let progress = Progress(peer: NodeID(2), next: LogIndex(1), nowTicks: 0, options: core.options)
         let transfer = Transfer(target: node, deadlineTicks: 0)
         let departure = Departure(index: .zero, deadlineTicks: 0)
-        let write = PendingWrite(sequence: 1, lastIndex: .zero, issuedTicks: 0)
+        let write = PendingWrite(sequence: 1, lastIndex: .zero)
         var found: [String] = []
         found += difference(core, "RaftCore", coreFields)
         found += difference(progress, "Progress", progressFields)
         found += difference(progress.catchUp, "CatchUp", ["target", "startedTicks", "isCaughtUp"])
         found += difference(departure, "Departure", ["index", "deadlineTicks", "finalRound"])
         found += difference(transfer, "Transfer", ["target", "deadlineTicks", "sentTimeoutNow"])
-        found += difference(write, "PendingWrite", ["sequence", "lastIndex", "issuedTicks"])
+        found += difference(write, "PendingWrite", ["sequence", "lastIndex"])
         found += difference(core.history, "ConfigurationHistory", ["items", "committedOffset"])
         found += difference(core.reads, "ReadQueue", readFields)
         found += difference(core.leaderLease, "LeaseState", leaseFields)
@@ -45,7 +45,7 @@ extension RaftCore {
         "ownStatus",
         // Timers and randomness, which are reset to fixed values.
         "nowTicks", "electionElapsedTicks", "electionDeadlineTicks", "heartbeatElapsedTicks", "quorumElapsedTicks",
-        "random", "nextHandoverTicks", "handoverFailures", "applyStalledTicks", "lastIndexAtPreviousHeartbeat",
+        "random", "nextHandoverTicks", "handoverFailures", "work", "awaitsElection", "lastIndexAtPreviousHeartbeat",
         "lastIndexAtLastHeartbeat",
         // Explorations start from a bootstrapped cluster.
         "isFresh",
@@ -53,7 +53,7 @@ extension RaftCore {
         "graceEntries",
         // Empty between steps, or used only by observers.
         "staged", "outbox", "ignoredMessages", "reported", "configurationNeedsReport", "reportedConfiguration",
-        "removalIsReported",
+        "removalIsReported", "stepDownReason",
         // Explorations do not use leader leases, which would need clocks.
         "leaderLease",
     ]
@@ -63,7 +63,7 @@ extension RaftCore {
         "departure", "incarnation", "featureLevelMax", "steadyTicks", "probeOutstanding", "waitedTicks", "sentCommit",
         "confirmedRound", "promisedRound", "isRejectingEntries", "storageIsLow",
         // Timers and randomness, which are reset to fixed values.
-        "failedTransfers", "sentAtPreviousHeartbeat", "sentAtLastHeartbeat",
+        "failedTransfers", "sentAtPreviousHeartbeat", "sentAtLastHeartbeat", "storing", "work",
     ]
     private static let readFields = [
         "waiting", "underLeaderLease", "remoteWaiting", "confirming", "remoteConfirming", "confirmingIndex",

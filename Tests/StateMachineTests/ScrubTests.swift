@@ -144,6 +144,13 @@ import VectorIndex
         #expect(try restored.store.logicalDump() == test.store.logicalDump() && restored.store.problems() == [])
     }
 
+    @Test(arguments: [true, false]) func `a copy ends when it is cancelled`(isClean: Bool) throws {
+        let test = try Self.makeStore()
+        let copy = try test.store.prepareSnapshot(isClean: isClean) { true }
+        let error = #expect(throws: StoreError.self) { try copy().get() }
+        #expect(error?.message == "it was cancelled")
+    }
+
     @Test func `the vector index is saved again without the erased vector`() throws {
         let test = try Self.makeStore {
             $0.vectorModel = VectorModel(tag: "test", dimension: 4)

@@ -10,6 +10,14 @@ groups:
           summary: "{{ $labels.job }} has no leader and cannot accept writes."
           description: "Bring a majority of the nodes back online. mneme cluster status shows which nodes are unreachable."
 
+      - alert: MnemeCannotCommit
+        expr: max by (job) (mneme_cluster_available) == 0 and max by (job) (mneme_raft_is_leader) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has a leader, but too few working voters to accept writes."
+          description: "mneme cluster status names the nodes and the cause. Check their disks."
+
       # The second count covers service discovery that drops the targets of stopped nodes.
       - alert: MnemeClusterDown
         expr: (count by (job) (up{job=~"mneme.*", job!~"mneme-index.*"}) or count by (job) (max_over_time(mneme_build_info[1h]))) unless on (job) mneme_raft_is_leader
@@ -106,6 +114,14 @@ groups:
         annotations:
           summary: "Storage work ({{ $labels.kind }}) is blocked or failing on {{ $labels.instance }}."
           description: "mneme cluster status shows the cause."
+
+      - alert: MnemeMemoryNearLimit
+        expr: mneme_memory_private_bytes / mneme_memory_limit_bytes > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 80 % of its memory limit."
+          description: "Give every node more memory. Replicas grow alike, so all would be killed at about the same time."
 
       - alert: MnemeSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(mneme_raft_log_sync_seconds_bucket[5m]))) > 0.25

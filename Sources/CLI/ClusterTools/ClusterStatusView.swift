@@ -18,7 +18,7 @@ public struct ClusterStatusView: Sendable {
         results.contains { $0.report?.leaderID != nil }
     }
 
-    /// Whether every member responds to the leader, and every endpoint responded and is ready.
+    /// Whether every member is working, and every endpoint responded and is ready.
     public var isHealthy: Bool {
         health?.state == "healthy" && results.allSatisfy { $0.report != nil && $0.report?.unreadiness == nil }
     }

@@ -9,6 +9,8 @@ public struct ReportedHealth: Sendable {
     public var zoneWarning: String?
     /// The members that do not respond to the leader.
     public var silent: [NodeReport.Peer]
+    /// The members that respond, but do not store or apply entries in time.
+    public var stalled: [NodeReport.Peer]
     /// The node whose status this is.
     public var source: NodeReport
 
@@ -27,6 +29,8 @@ public struct ReportedHealth: Sendable {
         summary = health?["summary"]?.stringValue ?? ""
         zoneWarning = health?["zone_warning"]?.stringValue
         silent = best.peers.filter { ids.contains("\($0.id)") }
+        let stalledIDs = (health?["stalled"]?.arrayValue ?? []).compactMap { $0["id"]?.text }
+        stalled = best.peers.filter { stalledIDs.contains("\($0.id)") }
         source = best
     }
 }
@@ -34,4 +38,7 @@ public struct ReportedHealth: Sendable {
 extension NodeReport {
     /// Why the node's `/readyz` fails, such as `catching_up`. Nil if it is ready or does not report it.
     public var unreadiness: String? { document["health"]?["not_ready_reason"]?.stringValue }
+
+    /// Whether the node reports that its own log or database is stalled.
+    public var isStorageStalled: Bool { ["log", "apply"].contains(document["health"]?["own_stall"]?.stringValue) }
 }

@@ -31,6 +31,14 @@ enum MemberChecks {
             text: ([text] + unreachable).joined(separator: "; "), advice: advice.joined(separator: "; "))
     }
 
+    private static func stalls(_ health: ReportedHealth) -> [Finding] {
+        guard !health.stalled.isEmpty else { return [] }
+        let names = health.stalled.map { "node \($0.id)" }.joined(separator: ", ")
+        let advice = "check the disk, CPU load and network of \(names), and stop or remove no other node until then"
+        let level: Finding.Level = health.state == "unavailable" ? .problem : .warning
+        return [Finding(level: level, check: .cluster, text: health.summary, advice: advice)]
+    }
+
     private static func members(_ reports: [NodeReport], _ unreachable: [String]) -> [Finding] {
         let health = ReportedHealth(reports).flatMap { $0.state == "unknown" ? nil : $0 }
         let newest = reports.filter { $0.role == "leader" }.max { $0.term < $1.term }
@@ -38,12 +46,12 @@ enum MemberChecks {
             guard let id = reports.compactMap(\.leaderID).first else { return [] }
             return [.ok(.cluster, "node \(id) is the leader; add it to --endpoints to check all members")]
         }
+        var found = health.map(stalls) ?? []
         // Each node reports the lack of a leader itself.
-        guard health?.state != "unavailable" else { return [] }
+        guard health?.state != "unavailable" else { return found }
         let silent =
             health?.silent
             ?? view.peers.filter { $0.id != view.nodeID && $0.lastContactMilliseconds ?? .max > silenceMillisecondsMax }
-        var found: [Finding] = []
         if !silent.isEmpty {
             let names = silent.map { "node \($0.id)" }.joined(separator: ", ")
             found.append(silence(of: silent, health?.summary ?? "the leader has not heard from \(names)", unreachable))

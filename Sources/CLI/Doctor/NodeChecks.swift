@@ -15,7 +15,9 @@ enum NodeChecks {
         case .success(let report):
             let status = report.document
             let groups: [[Finding]] = [
-                [raftStatus(report)], shard(status["shard"]), disk(status["storage"], DatabaseContents(probe.contents)),
+                [raftStatus(report)], shard(status["shard"]),
+                disk(status["storage"], DatabaseContents(probe.contents), isStalled: report.isStorageStalled),
+                memory(status["resources"]),
                 clock(status["clock"], leadSeconds: probe.clockLeadSeconds),
                 keys(status["keys"]), signIn(status["keys"]), transport(report), certificates(status["tls"]),
                 ModelChecks.findings(of: probe.model ?? status["model"]),
@@ -66,6 +68,13 @@ enum NodeChecks {
             return .problem(
                 .node, "the node was removed from its cluster", "stop it; to add it again, run mneme serve --join")
         }
+        guard !report.isStorageStalled else {
+            return .problem(.node, "the node is stalled, so /readyz fails", "send its clients to the other nodes")
+        }
+        if report.unreadiness == "no_leader", ReportedHealth([report])?.stalled.isEmpty == false {
+            return .problem(
+                .node, "too few voters are working, so it cannot accept writes", "see the cluster's finding")
+        }
         guard report.leaderID != nil, report.unreadiness != "no_leader" else {
             let others = report.peers.filter { $0.id != report.nodeID }.map { "\($0.id) at \($0.address)" }
             return .problem(
@@ -87,7 +96,7 @@ enum NodeChecks {
         return .ok(.node, "\(report.role) at index \(report.appliedIndex), up for \(uptime)")
     }
 
-    private static func disk(_ storage: JSONValue?, _ contents: DatabaseContents?) -> [Finding] {
+    private static func disk(_ storage: JSONValue?, _ contents: DatabaseContents?, isStalled: Bool) -> [Finding] {
         guard let storage, let free = storage["free_bytes"]?.integerValue else { return [] }
         func bounded(_ value: Int?) -> Int { min(max(0, value ?? 0), 1 << 60) }
         let wanted = bounded(storage["wanted_bytes"]?.integerValue)
@@ -101,8 +110,21 @@ enum NodeChecks {
         }
         // On a full disk, the first problem that the node reports only repeats the `space` finding, so it is dropped.
         let waiting = texts(storage["problems"]).dropFirst(space.level == .problem ? 1 : 0)
+        if isStalled, space.level == .ok {
+            return waiting.map { .problem(.disk, $0, "check that node's disk and CPU load, and its kernel log") }
+        }
         return [space]
             + waiting.map { .warning(.disk, $0, "free disk space on that node; it will resume automatically") }
+    }
+
+    private static func memory(_ resources: JSONValue?) -> [Finding] {
+        guard let used = resources?["memory_private_bytes"]?.integerValue,
+            let limit = resources?["memory_limit_bytes"]?.integerValue
+        else { return [] }
+        if let warning = resources?["warning"]?.stringValue {
+            return [.warning(.memory, warning, "give every node more memory, or choose a model with fewer dimensions")]
+        }
+        return [.ok(.memory, "the node uses \(used >> 20) of \(limit >> 20) MiB")]
     }
 
     private static func clock(_ clock: JSONValue?, leadSeconds: Int?) -> [Finding] {

@@ -40,6 +40,8 @@ struct NodeProbe: Sendable {
         let timeout = client.options.attemptTimeoutMilliseconds
         do throws(ClientError) {
             let report = try await client.status(of: index, timeoutMilliseconds: timeout)
+            // The further requests read the database, and would wait for it.
+            if report.isStorageStalled { return NodeProbe(endpoint: endpoint, status: .success(report)) }
             let before = time(nil)
             let health = try await client.sendOnce(ClientRequest(method: "GET", target: "/api/v1/health"), to: index)
             let lead = health.response.header("date").flatMap(HTTPDate.seconds).map { there in

@@ -37,13 +37,16 @@ struct ImportSubcommand: AsyncParsableCommand {
 
     func run() async throws {
         let isJSON = client.json
+        var options = client.options(agentID: agentID)
+        // A batch may wait for its turn behind other large writes, and a new attempt would lose its place.
+        options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds
         let console = Console()
         let report: Importer.Report
         do {
             let progress = ProgressLine()
             defer { progress.finish() }
             let importer = Importer(
-                try await client.memoryEndpoints(), onConflict: onConflict, options: client.options(agentID: agentID))
+                try await client.memoryEndpoints(), onConflict: onConflict, options: options)
             report = try await importer.run(path: file) { table, sent, total in
                 progress.show(table, done: sent, of: total, .rows)
             }

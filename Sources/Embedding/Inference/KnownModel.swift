@@ -57,6 +57,8 @@ public struct KnownModel: Hashable, Sendable {
     var hasCommonDirection = false
     /// The architecture of an embedder. A reranker's architecture is detected from its tensor names.
     var family = Encoder.Family.bert
+    /// The number of components in an embedder's vectors, for estimates before its files are loaded.
+    public var dimension = 384
 
     public var repository: String { "\(owner)/\(name)" }
     /// The model's files in download order. The weights are last, so their presence means that the download is
@@ -112,7 +114,7 @@ extension KnownModel {
         revision: "4328cf26390c98c5e3c738b4460a05b95f4911f5", role: .embedder,
         summary: "50 languages, 12 layers of twice the width; more accurate", vocabulary: multilingualVocabulary,
         weights: weights(1_112_201_288, "b5722100700c48b74c9c199c5f39ff9493c94d1497f719e791d4bc3861d7714a"),
-        family: .robertaBase)
+        family: .robertaBase, dimension: 768)
 
     public static let defaultReranker = KnownModel(
         owner: "cross-encoder", name: "ms-marco-MiniLM-L6-v2", revision: "233902d25c440f23af6f7d6e94d2946bac0bee0a",

@@ -6,6 +6,12 @@ public struct CoreOptions: Hashable, Sendable {
     /// The minimum election timeout T. Each actual timeout is chosen at random from [T, 2T). Must be at least three
     /// heartbeat intervals.
     public var electionTimeoutTicks: Int
+    /// A member whose work waits this long is not working (`Stall`). By default it is 16 election timeouts.
+    public var stallTicks: Int {
+        get { chosenStallTicks ?? 16 * electionTimeoutTicks }
+        set { chosenStallTicks = newValue }
+    }
+    private var chosenStallTicks: Int?
     /// The maximum size of the entries in one append message. A single entry is always allowed, whatever its size.
     public var appendBytesMax: Int
     /// The maximum bytes sent to one peer and not yet acknowledged.

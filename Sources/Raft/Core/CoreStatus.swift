@@ -59,6 +59,14 @@ public struct CoreStatus: Hashable, Sendable {
     /// The number of messages dropped because no correct member would send them. A nonzero value should be
     /// investigated.
     public var ignoredMessages: UInt64
+    /// What keeps this node from working, as far as it can tell itself.
+    public var stall: Stall?
+    /// How long committed entries wait to be applied on this node.
+    public var applyLagTicks = 0
+    /// Whether apply has made no progress at all for `CoreOptions.stallTicks`.
+    public var isApplyHung = false
+    /// The members that respond to the leader but are not working. `RaftNode` sets it.
+    public var stalledMembers: [StalledMember] = []
     /// The members that do not respond to the leader. Nil without a leader, or if it does not report them. `RaftNode`
     /// sets it.
     public var silentMembers: [NodeID]?
@@ -74,15 +82,10 @@ extension RaftCore {
             && nowTicks >= max(nextHandoverTicks, UInt64(options.electionTimeoutTicks))
     }
 
-    /// Returns true if `peer` has not responded for an election timeout. Always true on a node that is not the leader.
-    public func isSilent(_ peer: NodeID) -> Bool {
+    /// Returns true if `peer` has not responded for so many election timeouts, or if this node is not the leader.
+    public func isSilent(_ peer: NodeID, timeouts: Int = 1) -> Bool {
         guard let peerIndex = indexOfPeer(peer) else { return true }
-        return peers[peerIndex].silentTicks >= options.electionTimeoutTicks
-    }
-
-    /// Leader only: the members that have not responded for an election timeout, or not yet in this term.
-    public var silentMembers: [NodeID] {
-        peers.indices.filter { peers[$0].departure == nil && isSilent(peerAt: $0) }.map { peers[$0].peer }
+        return peers[peerIndex].silentTicks >= timeouts * options.electionTimeoutTicks
     }
 
     public var status: CoreStatus {
@@ -105,6 +108,7 @@ extension RaftCore {
             uncommittedBytes: log.bytes(after: commit, through: log.lastIndex),
             unappliedBytes: log.bytes(after: applied, through: commit),
             bytesInMemory: log.bytesInMemory, readsWaiting: reads.count, writesPending: pendingWrites.count,
-            ignoredMessages: ignoredMessages)
+            ignoredMessages: ignoredMessages, stall: ownStall, applyLagTicks: work.backlog.lagTicks,
+            isApplyHung: work.apply.waitedTicks >= options.stallTicks)
     }
 }

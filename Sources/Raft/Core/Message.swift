@@ -137,6 +137,8 @@ public struct Heartbeat: Hashable, Sendable {
     public var majorityDigestIndex: LogIndex
     /// The members that do not respond to the leader, or nil if it does not report them. The core ignores it.
     public var silentMembers: [NodeID]?
+    /// The members that respond but are not working. The core ignores it.
+    public var stalledMembers: [StalledMember] = []
     public init(
         commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateChecksum = .none,
         majorityDigestIndex: LogIndex = .zero
@@ -168,10 +170,13 @@ public struct HeartbeatReply: Hashable, Sendable {
     /// The sender's state checksum at the index in the heartbeat, or at an earlier index if it is behind. The core
     /// ignores it.
     public var state: StateChecksum
+    public var work: WorkReport
     public init(
         round: UInt64, featureLevelMax: UInt16 = 0, matched: LogIndex = .zero, isRejectingEntries: Bool = false,
-        storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0, state: StateChecksum = .none
+        storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0, state: StateChecksum = .none,
+        work: WorkReport = WorkReport()
     ) {
+        self.work = work
         self.state = state
         self.round = round
         self.featureLevelMax = featureLevelMax
@@ -219,7 +224,7 @@ public enum RefusalReason: UInt8, Sendable, CaseIterable {
     case invalidChange = 9
     /// The learner to promote has not caught up.
     case notCaughtUp = 10
-    /// Too few voters of the new configuration are responding, so the change would stall the cluster (bug 28).
+    /// Too few voters of the new configuration are working, so the change would stall the cluster (bug 28).
     case quorumUnreachable = 11
     /// Leader lease reads are disabled in this cluster.
     case leasesOff = 12
@@ -258,6 +263,8 @@ public struct SnapshotChunk: Hashable, Sendable {
     /// The format version of the snapshot file. A receiver that cannot read it rejects the snapshot immediately.
     public var format: UInt16
     public var bytes: [UInt8]
+    /// Whether it arrived in a layout below 7, whose senders repeat every chunk that takes a second.
+    public var isLegacy = false
     public init(
         position: LogPosition, identifier: UInt64, offsetBytes: UInt64, totalBytes: UInt64, checksum: UInt32,
         fileDigest: [UInt8], format: UInt16 = 1, bytes: [UInt8]
@@ -282,6 +289,8 @@ public struct SnapshotReply: Hashable, Sendable {
     public var installed: Bool
     /// The receiver gave up on this snapshot (bad digest, disk error, or it no longer needs it).
     public var refused: Bool
+    /// Whether it arrived in a layout below 7, whose receivers drop a chunk while they store another.
+    public var isLegacy = false
     public init(identifier: UInt64, nextOffsetBytes: UInt64, installed: Bool, refused: Bool) {
         self.identifier = identifier
         self.nextOffsetBytes = nextOffsetBytes

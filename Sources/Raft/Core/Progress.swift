@@ -41,6 +41,10 @@ public struct Progress: Hashable, Sendable {
     public internal(set) var featureLevelMax: UInt16 = 0
     /// The number of consecutive ticks for which the peer has been responsive and nearly up to date.
     var steadyTicks = 0
+    /// The time that the peer takes to store what the leader has appended.
+    var storing = WaitTimer()
+    /// The peer's last report on its own work.
+    var work = WorkReport()
 
     /// Whether a probe is in flight. Used only in the `probe` state.
     package var probeOutstanding = false

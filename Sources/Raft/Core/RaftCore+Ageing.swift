@@ -13,12 +13,14 @@ extension RaftCore {
         heartbeatElapsedTicks = 0
         quorumElapsedTicks = 0
         nowTicks = 0
-        for index in pendingWrites.indices { pendingWrites[index].issuedTicks = 0 }
+        work = OwnWork()
+        awaitsElection = false
         for index in peers.indices {
             peers[index].waitedTicks = 0
             let isSilent = peers[index].silentTicks >= options.electionTimeoutTicks
             peers[index].silentTicks = isSilent ? options.electionTimeoutTicks : 0
             peers[index].steadyTicks = 0
+            peers[index].storing = WaitTimer()
             peers[index].failedTransfers = 0
             peers[index].sentAtPreviousHeartbeat = .zero
             peers[index].sentAtLastHeartbeat = .zero
@@ -28,7 +30,6 @@ extension RaftCore {
         transfer?.deadlineTicks = UInt64(options.electionTimeoutTicks)
         nextHandoverTicks = 0
         handoverFailures = 0
-        applyStalledTicks = 0
         lastIndexAtPreviousHeartbeat = .zero
         lastIndexAtLastHeartbeat = .zero
         reads.ticksSinceRequest = 0

@@ -18,8 +18,8 @@ package struct CatchUp: Hashable, Sendable {
         self.startedTicks = startedTicks
     }
 
-    mutating func observe(match: LogIndex, lastIndex: LogIndex, nowTicks: UInt64, timeoutTicks: Int, isSilent: Bool) {
-        let isShort = nowTicks - startedTicks <= UInt64(timeoutTicks) && !isSilent
+    mutating func observe(match: LogIndex, lastIndex: LogIndex, nowTicks: UInt64, timeoutTicks: Int, isWorking: Bool) {
+        let isShort = nowTicks - startedTicks <= UInt64(timeoutTicks) && isWorking
         if !isShort { isCaughtUp = false }
         // A match of zero proves nothing, because a node that has never responded also matches an empty log.
         guard match >= target, match > .zero else { return }
@@ -30,16 +30,10 @@ package struct CatchUp: Hashable, Sendable {
 }
 
 extension RaftCore {
-    /// Returns true if the peer has not responded for an election timeout, or never has. A new leader that assumed that
-    /// all peers were alive could enter a joint configuration that it can never leave (bug 28).
-    func isSilent(peerAt peerIndex: Int) -> Bool {
-        !peers[peerIndex].hasResponded || peers[peerIndex].silentTicks >= options.electionTimeoutTicks
-    }
-
     mutating func tickCatchUp(at peerIndex: Int) {
         peers[peerIndex].catchUp.observe(
             match: peers[peerIndex].match, lastIndex: log.lastIndex, nowTicks: nowTicks,
-            timeoutTicks: options.electionTimeoutTicks, isSilent: isSilent(peerAt: peerIndex))
+            timeoutTicks: options.electionTimeoutTicks + diskAllowanceTicks, isWorking: isWorking(peerAt: peerIndex))
     }
 
     /// Makes at most one automatic configuration change per tick. Promotions take precedence over metadata updates.
@@ -57,7 +51,7 @@ extension RaftCore {
         guard !ready.isEmpty else { return false }
         do {
             let next = recordingIncarnations(in: try configuration.applying(MembershipChange(promote: ready)))
-            guard isReachable(next) else { return false }
+            guard hasWorkingQuorum(next) else { return false }
             appendConfiguration(next, proposal: .none)
             return true
         } catch {

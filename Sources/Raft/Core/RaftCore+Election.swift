@@ -11,13 +11,25 @@ extension RaftCore {
             clearUnresponsiveLeader()
             return
         }
-        let isDue = electionElapsedTicks >= electionDeadlineTicks
+        let isDue = electionElapsedTicks >= electionDeadlineTicks + extraElectionTicks
         if isSoleVoter {
             // A sole voter needs no votes. It waits only if a removed leader is about to transfer leadership to it.
             if role == .follower && (leader == nil || isDue) { campaign(isTransfer: false) }
         } else if isDue && !hasActivePromise {
             if options.preVote { preCampaign() } else { campaign(isTransfer: false) }
         }
+    }
+
+    /// What this node adds to its random election timeout. It is zero among fast nodes, unless elections keep failing.
+    private var extraElectionTicks: Int {
+        let timeout = options.electionTimeoutTicks
+        // A slow node lets the others campaign first, also those of lower priority.
+        let isUnfit = hasResigned || ownStall != nil
+        guard awaitsElection else { return isUnfit ? 2 * timeout : min(diskAllowanceTicks, 2 * timeout) }
+        // Votes wait for disks, which may be slower than this one. A winner appends an entry, so the terms between the
+        // last entry and the current term had no winner. Each of them doubles the timeout, up to eight times.
+        let failures = min(term.rawValue - min(term, log.last.term.next).rawValue, 3)
+        return diskAllowanceTicks + (timeout << failures) - timeout
     }
 
     /// Clears an unresponsive leader after the election timeout on a node that cannot campaign. Otherwise its reads and
@@ -35,12 +47,12 @@ extension RaftCore {
         if quorumElapsedTicks >= options.electionTimeoutTicks {
             quorumElapsedTicks = 0
             if !hasActiveQuorum() && options.checkQuorum {
-                becomeFollower(term: term, leader: nil)
+                stepDown(because: .noQuorum)
                 return
             }
         }
-        if diskHangs && !isSoleVoter {
-            becomeFollower(term: term, leader: nil)
+        if isTooSlowToLead {
+            stepDown(because: .slowLog)
             return
         }
         tickTransfer()
@@ -55,6 +67,13 @@ extension RaftCore {
         }
     }
 
+    /// Whether another node would serve the cluster better. If all disks are slow, an election would only add to the wait.
+    private var isTooSlowToLead: Bool {
+        guard writeIsOverdue, !isSoleVoter else { return false }
+        return ownStall == .log
+            || peers.indices.contains { isFasterVoter(peerAt: $0, in: \.writeTicks, than: work.write.waitedTicks) }
+    }
+
     private mutating func hasActiveQuorum() -> Bool {
         let active = configuration.hasQuorum { node in
             node == nodeID || peers.contains { $0.peer == node && $0.recentActive }
@@ -66,6 +85,11 @@ extension RaftCore {
     private var isSoleVoter: Bool { configuration.hasQuorum { $0 == nodeID } }
 
     // MARK: Roles
+
+    mutating func stepDown(because reason: StepDownReason) {
+        stepDownReason = reason
+        becomeFollower(term: term, leader: nil)
+    }
 
     /// Becomes a follower of `leader` (nil if unknown) in `term`, which may be the current term. It never changes the
     /// log, and never changes the vote within a term (bugs 20 and 2 in docs/internals/bug-catalogue.md).
@@ -80,6 +104,7 @@ extension RaftCore {
             stageHardState()
         }
         if role == .leader {
+            if stepDownReason == .slowLog || stepDownReason == .slowApply { resign() }
             refuseLeaderReads()
             peers.removeAll()
             transfer = nil
@@ -137,6 +162,7 @@ extension RaftCore {
     private mutating func startBallot() {
         granted.removeAll()
         refused.removeAll()
+        awaitsElection = role == .candidate
         electionElapsedTicks = 0
         randomizeElectionDeadline()
         let hadLeader = leader != nil
@@ -159,7 +185,8 @@ extension RaftCore {
         followConfigurationAsLeader()
         transfer = nil
         handoverFailures = 0
-        applyStalledTicks = 0
+        awaitsElection = false
+        stepDownReason = .higherTerm
         leaderLease.isForfeit = false
         lastIndexAtPreviousHeartbeat = log.lastIndex
         lastIndexAtLastHeartbeat = log.lastIndex
@@ -175,7 +202,10 @@ extension RaftCore {
             return
         }
         if protectsLeader { return }
+        // The reply would leave together with the vote that is being written, and depose the leader that it elects.
+        if !isTermDurable { return }
         let grant = isUpToDate(request.last)
+        if grant { awaitsElection = true }
         let reply = MessageBody.preVoteReply(VoteReply(granted: grant))
         emit(self.message(to: message.from, term: grant ? message.term : term, reply))
     }
@@ -225,6 +255,7 @@ extension RaftCore {
         let grant = free && isUpToDate(request.last)
         if grant {
             isFresh = false
+            awaitsElection = true
             electionElapsedTicks = 0
             if hardState.vote == nil {
                 hardState.vote = message.from

@@ -22,7 +22,7 @@ extension RaftCore {
         let reply = HeartbeatReply(
             round: heartbeat.round, featureLevelMax: options.featureLevelMax, matched: min(verified, durableIndex),
             isRejectingEntries: refusedForSpace || (storageIsLow && graceEntries == 0), storageIsLow: storageIsLow,
-            promiseNanoseconds: promisedNanoseconds)
+            promiseNanoseconds: promisedNanoseconds, work: workReport)
         send(to: message.from, .heartbeatReply(reply))
         // Entries sent a heartbeat interval ago have not arrived, so they were lost. Report it now, because without a
         // later append the leader would not notice for a long time.

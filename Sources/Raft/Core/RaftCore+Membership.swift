@@ -68,7 +68,7 @@ extension RaftCore {
     ///  1. n1 leads the committed joint configuration {2}/{1}, appends {2} to its own disk only, and restarts.
     ///  2. n2 is in the joint configuration and needs n1's vote, but n1 refuses because its log is longer.
     ///  3. Only n1 can win. n2 votes for it, and n1 commits {2} without counting itself and transfers leadership.
-    package var isPromotable: Bool { ownStatus.isEligible && !diskHangs }
+    package var isPromotable: Bool { ownStatus.isEligible && !writeIsOverdue }
 
     // MARK: Changes
 
@@ -100,18 +100,19 @@ extension RaftCore {
         for id in change.promote {
             guard let peerIndex = indexOfPeer(id), peers[peerIndex].catchUp.isCaughtUp else { return .notCaughtUp }
         }
-        guard isReachable(next) else { return .quorumUnreachable }
+        guard hasWorkingQuorum(next) else { return .quorumUnreachable }
         appendConfiguration(next, proposal: proposal.id)
         return nil
     }
 
-    /// Returns true if the nodes that responded within the last election timeout are a quorum of `next`. A joint
-    /// configuration cannot be aborted, so the leader does not enter one that it could not complete (bug 28).
-    func isReachable(_ next: Configuration) -> Bool {
+    /// Returns true if the working members are a quorum of `next`. A joint configuration cannot be aborted, so the leader
+    /// does not enter one that it could not complete (bug 28). A refusal costs only a retry, so a member that is late
+    /// with an entry does not count either, long before it is reported as stalled.
+    func hasWorkingQuorum(_ next: Configuration) -> Bool {
         next.hasQuorum { node in
-            if node == nodeID { return true }
-            guard let peerIndex = indexOfPeer(node) else { return false }
-            return !isSilent(peerAt: peerIndex)
+            if node == nodeID { return !writeIsOverdue }
+            guard let peerIndex = indexOfPeer(node), isWorking(peerAt: peerIndex) else { return false }
+            return peers[peerIndex].storing.waitedTicks < options.electionTimeoutTicks + diskAllowanceTicks
         }
     }
 
@@ -136,9 +137,9 @@ extension RaftCore {
         guard configuration.isJoint || !ownStatus.isVoter, transfer == nil, isSettled else { return }
         if configuration.isJoint {
             appendConfiguration(configuration.leavingJoint(), proposal: .none)
-        } else if !startTransfer(to: nil) {
+        } else if !startTransfer(to: nil, because: .removed) {
             // This node is no longer a voter and there is no transfer target, so it steps down.
-            becomeFollower(term: term, leader: nil)
+            stepDown(because: .removed)
         }
     }
 }

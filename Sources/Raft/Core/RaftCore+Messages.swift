@@ -162,6 +162,7 @@ extension RaftCore {
         if role != .follower || leader == nil { becomeFollower(term: term, leader: sender) }
         electionElapsedTicks = 0
         renewPromise()
+        awaitsElection = false
         return true
     }
 

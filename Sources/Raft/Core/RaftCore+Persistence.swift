@@ -21,7 +21,6 @@ package struct PendingWrite: Hashable, Sendable {
     /// The index through which the log is durable once this write completes. A truncation lowers it while the write is
     /// pending, so that the write does not count for the replacement entries.
     package var lastIndex: LogIndex
-    var issuedTicks: UInt64
 }
 
 /// An outgoing message that is held until the write numbered `sequence` is durable.
@@ -94,8 +93,7 @@ extension RaftCore {
         let request = PersistRequest(
             sequence: nextSequence, hardState: newHardState, truncateFrom: staged.truncateFrom,
             resetTo: staged.resetTo, entries: entries)
-        pendingWrites.append(
-            PendingWrite(sequence: nextSequence, lastIndex: log.lastIndex, issuedTicks: nowTicks))
+        pendingWrites.append(PendingWrite(sequence: nextSequence, lastIndex: log.lastIndex))
         nextSequence += 1
         staged = StagedWrite()
         outbox.append(.persist(request))
@@ -122,14 +120,6 @@ extension RaftCore {
         case .candidate: countOwnVote()
         case .preCandidate: break
         }
-    }
-
-    /// Whether the oldest pending write has taken a full election timeout, and one more for each 4 MiB. A node with a
-    /// stalled disk must neither campaign nor prevent others from electing a leader (bugs 38, 44).
-    var diskHangs: Bool {
-        guard let oldest = pendingWrites.first else { return false }
-        let bytes = log.bytes(after: durableIndex, through: oldest.lastIndex)
-        return nowTicks - oldest.issuedTicks >= UInt64(options.timeoutTicks(for: bytes, stepBytes: 4 << 20))
     }
 
     // MARK: Held messages

@@ -13,6 +13,7 @@ extension RaftCore {
 
     mutating func tickPeer(at peerIndex: Int) {
         peers[peerIndex].silentTicks += 1
+        peers[peerIndex].storing.tick(position: peers[peerIndex].match.rawValue, next: log.lastIndex.rawValue)
         if peers[peerIndex].isLearner { tickCatchUp(at: peerIndex) }
         peers[peerIndex].waitedTicks += 1
         let waited = peers[peerIndex].waitedTicks
@@ -184,6 +185,7 @@ extension RaftCore {
         peers[peerIndex].featureLevelMax = reply.featureLevelMax
         peers[peerIndex].isRejectingEntries = reply.isRejectingEntries
         peers[peerIndex].storageIsLow = reply.storageIsLow
+        peers[peerIndex].work = reply.work
         leaderLease.checkNeeded = true
         if reply.matched > peers[peerIndex].match { peerMatched(at: peerIndex, reply.matched) }
     }

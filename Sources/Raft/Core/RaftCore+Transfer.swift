@@ -16,7 +16,7 @@ package struct Transfer: Hashable, Sendable {
 extension RaftCore {
     mutating func transferLeadership(to target: NodeID?) {
         if role == .leader {
-            startTransfer(to: target)
+            startTransfer(to: target, because: .requested)
         } else if let leader {
             send(to: leader, .transferRequest(target: target))
         }
@@ -24,16 +24,19 @@ extension RaftCore {
 
     mutating func receiveTransferRequest(_ message: Message, target: NodeID?) {
         guard role == .leader, message.term == term, configuration.isMember(message.from) else { return }
-        startTransfer(to: target)
+        startTransfer(to: target, because: .requested)
     }
 
     /// Starts a transfer. Returns false if there is no suitable target or a transfer is already in progress.
     @discardableResult
-    mutating func startTransfer(to wanted: NodeID?) -> Bool {
+    mutating func startTransfer(to wanted: NodeID?, because reason: StepDownReason) -> Bool {
         guard transfer == nil, let target = wanted ?? bestTransferTarget(), target != nodeID,
-            configuration.voters.contains(target), indexOfPeer(target) != nil
+            configuration.voters.contains(target), let peerIndex = indexOfPeer(target),
+            peers[peerIndex].work.stall == nil
         else { return false }
-        transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(options.electionTimeoutTicks))
+        let timeoutTicks = options.electionTimeoutTicks + diskAllowanceTicks
+        transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(timeoutTicks))
+        stepDownReason = reason
         leaderLease.isForfeit = true
         dropLeaderLease()
         return true
@@ -42,10 +45,11 @@ extension RaftCore {
     /// Returns the best transfer target, by fewest failed transfers, then highest match index, then highest priority,
     /// then lowest id. Voters with low disk space would decline, so they are considered only if this node is no longer
     /// a voter.
-    private func bestTransferTarget() -> NodeID? {
+    private func bestTransferTarget(where isSuitable: (Int) -> Bool = { _ in true }) -> NodeID? {
         var best: Int?
         for peerIndex in peers.indices {
-            guard configuration.voters.contains(peers[peerIndex].peer), !isSilent(peerAt: peerIndex),
+            guard configuration.voters.contains(peers[peerIndex].peer), isWorking(peerAt: peerIndex),
+                isSuitable(peerIndex),
                 !peers[peerIndex].storageIsLow || !ownStatus.isVoter
             else { continue }
             guard let other = best else {
@@ -86,7 +90,7 @@ extension RaftCore {
         transfer = nil
         handoverFailures = min(handoverFailures + 1, 6)
         if let peerIndex = indexOfPeer(current.target) { peers[peerIndex].failedTransfers += 1 }
-        if !ownStatus.isVoter { becomeFollower(term: term, leader: nil) }
+        if ownStatus.isVoter { stepDownReason = .higherTerm } else { stepDown(because: .removed) }
     }
 
     // MARK: Automatic transfer
@@ -94,29 +98,31 @@ extension RaftCore {
     /// Starts a transfer if disk space is low, apply is stalled or a preferred voter is ready. Each attempt can block
     /// proposals for an election timeout and the target may decline, so attempts back off exponentially.
     mutating func tickHandover() {
-        applyStalledTicks = applied == commit ? 0 : applyStalledTicks + 1
         if nowTicks % UInt64(options.heartbeatTicks) == 0 {
             lastIndexAtPreviousHeartbeat = lastIndexAtLastHeartbeat
             lastIndexAtLastHeartbeat = log.lastIndex
         }
         if ownStatus.hasLowerPriority { for peerIndex in peers.indices { observeSteadiness(at: peerIndex) } }
         guard transfer == nil, nowTicks >= nextHandoverTicks else { return }
-        var wanted: NodeID?
-        let applyingBytes = min(log.bytes(after: applied, through: commit), options.entryBytesMax)
-        let applyTicksMax = 4 * options.timeoutTicks(for: applyingBytes, stepBytes: 4 << 20)
-        if !storageIsLow && applyStalledTicks < applyTicksMax {
-            wanted = preferredVoter()
-            if wanted == nil { return }
-        }
-        guard startTransfer(to: wanted) else { return }
+        guard let (target, reason) = automaticTransfer(), startTransfer(to: target, because: reason) else { return }
         nextHandoverTicks = nowTicks + UInt64(4 * options.electionTimeoutTicks) << UInt64(handoverFailures)
+    }
+
+    private func automaticTransfer() -> (target: NodeID, reason: StepDownReason)? {
+        if storageIsLow { return bestTransferTarget().map { ($0, .lowDiskSpace) } }
+        guard applyIsOverdue else { return preferredVoter().map { ($0, .preferredVoter) } }
+        let faster = bestTransferTarget { isFasterVoter(peerAt: $0, in: \.delayTicks, than: work.backlog.waitedTicks) }
+        return faster.map { ($0, .slowApply) }
     }
 
     /// Counts the ticks for which the peer has been within one heartbeat of the end of the log. Under load, no peer
     /// ever matches the very last entry.
     private mutating func observeSteadiness(at peerIndex: Int) {
-        let isLevel = peers[peerIndex].match >= lastIndexAtPreviousHeartbeat && !isSilent(peerAt: peerIndex)
-        peers[peerIndex].steadyTicks = isLevel ? peers[peerIndex].steadyTicks + 1 : 0
+        let isLevel = peers[peerIndex].match >= lastIndexAtPreviousHeartbeat && isWorking(peerAt: peerIndex)
+        // Between two writes, even a node that would have to step down again is level.
+        let report = peers[peerIndex].work
+        let isQuick = report.delayTicks < options.electionTimeoutTicks && !report.hasResigned
+        peers[peerIndex].steadyTicks = isLevel && isQuick ? peers[peerIndex].steadyTicks + 1 : 0
     }
 
     /// Returns the highest-priority voter that outranks this node and has kept up for an election timeout.

@@ -35,6 +35,9 @@ public struct RaftCore: Sendable {
     var electionDeadlineTicks = 0
     var heartbeatElapsedTicks = 0
     var quorumElapsedTicks = 0
+    var work = OwnWork()
+    /// Whether this node has campaigned, or granted a vote or pre-vote, and is waiting for the result.
+    var awaitsElection = false
     var random: SplitMix64
 
     // Storage.
@@ -79,8 +82,8 @@ public struct RaftCore: Sendable {
     /// The earliest tick for the next automatic leadership transfer.
     var nextHandoverTicks: UInt64 = 0
     var handoverFailures = 0
-    /// The number of ticks for which committed entries have been waiting without any being applied.
-    var applyStalledTicks = 0
+    /// Why this node last stopped leading or, while it leads, what it would report if it met a higher term now.
+    public internal(set) var stepDownReason = StepDownReason.higherTerm
     /// The last log index at the previous heartbeat and at the latest one.
     var lastIndexAtPreviousHeartbeat: LogIndex = .zero
     var lastIndexAtLastHeartbeat: LogIndex = .zero
@@ -222,6 +225,7 @@ public struct RaftCore: Sendable {
 
     private mutating func tick() {
         nowTicks += 1
+        tickOwnWork()
         if role == .leader { tickLeader() } else { tickElection() }
         tickReads()
     }
@@ -263,7 +267,6 @@ public struct RaftCore: Sendable {
             .appliedCommitLastOrder, index <= applyIssued,
             "applied \(index), but entries were issued only through \(applyIssued)")
         applied = index
-        applyStalledTicks = 0
         history.prune(through: index)
         log.evict(through: min(applied, durableIndex), bytesMax: options.tailBytesMax)
         requestRejectedEntries()

@@ -269,7 +269,8 @@ final class Applier: @unchecked Sendable {
         }
         applied = last.position
         waiters.applied(entries: taken, outcomes: outcomes)
-        gauges.recordApplyBatch(entries: taken.count)
+        let rawBytes = commands.prefix(taken.count).reduce(0) { $0 + $1.command.count }
+        gauges.recordApplyBatch(entries: taken.count, bytes: rawBytes, nanoseconds: endedNanoseconds - begunNanoseconds)
         callbacks.applied(applied.index)
         for entry in taken { bytesSinceCheckpoint += entry.costBytes }
         if bytesSinceCheckpoint >= options.checkpointBytes { try checkpoint() }

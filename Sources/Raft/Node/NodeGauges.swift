@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Thread-safe counters for monitoring. The node never bases a decision on the counters, only on `problems`.
+/// Thread-safe counters for monitoring. Raft never bases a decision on the counters, only on `problems`.
 public final class NodeGauges: Sendable {
     /// The values of all counters at one point in time.
     public struct Values: Sendable, Equatable {
@@ -11,6 +11,8 @@ public final class NodeGauges: Sendable {
         public var storage: DiskSpace?
         public var applyBatches: UInt64 = 0
         public var appliedEntries: UInt64 = 0
+        /// How fast the last large batch was applied, in uncompressed bytes. Zero before the first.
+        public var applyBytesPerSecond = 0
         public var elections: UInt64 = 0
         public var snapshotsSent: UInt64 = 0
         public var snapshotsInstalled: UInt64 = 0
@@ -30,8 +32,10 @@ public final class NodeGauges: Sendable {
             $0.logBytes = logBytes
         }
     }
-    func recordApplyBatch(entries: Int) {
+    func recordApplyBatch(entries: Int, bytes: Int, nanoseconds: UInt64) {
         update {
+            // The time of a small batch is mostly that of its commit.
+            if bytes >= 64 << 10, nanoseconds > 0 { $0.applyBytesPerSecond = bytes * 1_000_000_000 / Int(nanoseconds) }
             $0.applyBatches += 1
             $0.appliedEntries += UInt64(entries)
         }

@@ -12,7 +12,8 @@ public struct NodeOptions: Sendable {
     public var commandBytesMax = 25 << 20
     /// Commands applied in one state-machine transaction.
     public var applyBatchCountMax = 1_024
-    public var applyBatchBytesMax = 4 << 20
+    /// A batch ends once it has this many bytes, because a read that needs its first entry waits for its last.
+    public var applyBatchBytesMax = 1 << 20
     /// A transaction costs several times as much as an entry, so apply lingers for more entries while many local
     /// clients are waiting. It waits this long per client, up to `applyLingerNanosecondsMax`, and stops once it has one
     /// entry per client or `applyLingerCountMax` entries. A single client never waits. Zero disables lingering.
@@ -33,9 +34,9 @@ public struct NodeOptions: Sendable {
     public var checkpointBytes = 64 << 20
     /// The number of entries retained below a checkpoint, so that a briefly disconnected follower needs no snapshot.
     public var compactionKeepEntries = 20_000
-    /// The size of the snapshot chunk in one message.
-    public var snapshotChunkBytes = 512 << 10
-    /// A chunk is resent if it has been neither acknowledged nor rejected for this long.
+    /// The largest snapshot chunk in one message. Slow links get smaller ones (`SnapshotWindow`).
+    public var snapshotChunkBytes = 2 << 20
+    /// After this long without an acknowledgement, the sender asks whether a chunk was lost.
     public var snapshotResendNanoseconds: UInt64 = 1_000_000_000
     /// A transfer is aborted after this long without progress. It must allow for the receiver's verification and
     /// installation.

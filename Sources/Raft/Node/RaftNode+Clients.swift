@@ -52,8 +52,10 @@ extension RaftNode {
         var status = core.status
         if status.role == .leader {
             status.silentMembers = core.silentMembers
-        } else if status.leader != nil, reportedSilence.term == status.term {
-            status.silentMembers = reportedSilence.members
+            status.stalledMembers = core.stalledMembers
+        } else if status.leader != nil, let (term, heartbeat) = lastHeartbeat, term == status.term {
+            status.silentMembers = heartbeat.silentMembers
+            status.stalledMembers = heartbeat.stalledMembers
         }
         return status
     }
@@ -77,6 +79,7 @@ extension RaftNode {
         }
         let published = PublishedStatus(core: status, contactNanoseconds: contactNanoseconds)
         let old = statusCell.withLock { exchange(&$0, with: published).core }
+        reportChanges(from: old, to: status)
         if (old.role, old.term, old.leader, old.configurationIndex) != (
             status.role, status.term, status.leader, status.configurationIndex
         ) {

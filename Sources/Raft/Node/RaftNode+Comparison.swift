@@ -5,13 +5,14 @@
 /// Terms alone do not reveal every divergence: a disk can corrupt a row, and nodes that were all restored from older
 /// copies reuse terms for different entries. Digests are compared only at the same index, and any difference counts.
 extension RaftNode {
-    /// Adds this node's digest to a heartbeat or to its reply, and the silent members to a heartbeat.
+    /// Adds this node's digest to a heartbeat or to its reply, and the members that are not working to a heartbeat.
     func addingStateChecksum(_ message: RaftMessage) -> RaftMessage {
         var message = message
         switch message.body {
         case .heartbeat(var heartbeat):
             heartbeat.state = appliedChecksum
             heartbeat.silentMembers = core.silentMembers
+            heartbeat.stalledMembers = core.stalledMembers
             if comparison.enter(message.term) {
                 heartbeat.majorityDigestIndex = comparison.majorityDigestIndex(
                     leader: nodeID, applied: heartbeat.state.index, in: core.configuration)

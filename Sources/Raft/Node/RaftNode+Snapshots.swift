@@ -34,8 +34,10 @@ extension RaftNode {
             if !sender.isIdle {
                 for peer in core.status.peers { sender.caughtUp(peer.peer, through: peer.match) }
                 if gauges.problems.isDiskSpaceShort { perform(sender.reclaimSpace(nowNanoseconds: now)) }
-                perform(sender.tick(log: logBounds, nowNanoseconds: now, isSilent: { core.isSilent($0) }))
+                // TCP can take several election timeouts to recover from lost packets.
+                perform(sender.tick(log: logBounds, nowNanoseconds: now, isSilent: { core.isSilent($0, timeouts: 6) }))
             }
+            perform(receiver.tick(nowNanoseconds: now))
         case .pinned(let peer, let work):
             perform(sender.pinned(peer: peer, work: work))
         case .copied(let peer, let result):

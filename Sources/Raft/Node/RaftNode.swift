@@ -57,8 +57,8 @@ public final class RaftNode: @unchecked Sendable {
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
     var comparison = StateComparison()
-    /// The silent members in the leader's last heartbeat.
-    private(set) var reportedSilence: (term: Term, members: [NodeID]?) = (.zero, nil)
+    /// The leader's last heartbeat, for the members that it reports as not working.
+    private(set) var lastHeartbeat: (term: Term, body: Heartbeat)?
     var nextReclaimNanoseconds: UInt64 = 0
     private var nextHousekeepingNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
@@ -265,8 +265,8 @@ public final class RaftNode: @unchecked Sendable {
             received(reply, message)
         case .heartbeat(let heartbeat):
             claimedLeader = (message.from, message.term)
-            if message.term >= reportedSilence.term, core.acceptsSender(of: message) {
-                reportedSilence = (message.term, heartbeat.silentMembers)
+            if message.term >= lastHeartbeat?.term ?? .zero, core.acceptsSender(of: message) {
+                lastHeartbeat = (message.term, heartbeat)
             }
             compare(heartbeat, of: message)
         case .heartbeatReply(let reply):

@@ -1,8 +1,8 @@
-/// Receives a snapshot one chunk at a time, requesting each next chunk. The complete file is verified and installed on
+/// Receives a snapshot in chunks, and stores one at a time. The complete file is verified and installed on
 /// the apply queue. Stored chunks survive an interruption or restart, so a later transfer of the same file resumes.
 ///
-/// It tracks a single transfer and runs on the core queue. It rejects chunks that are out of order, belong to another
-/// snapshot or have a wrong checksum, and acknowledges a chunk only after it is stored.
+/// It tracks a single transfer and runs on the core queue. It rejects chunks that belong to another snapshot
+/// or have a wrong checksum, and acknowledges a chunk only after it is stored.
 struct SnapshotReceiver {
     struct Incoming: Equatable {
         var from: NodeID
@@ -11,6 +11,9 @@ struct SnapshotReceiver {
         var nextOffsetBytes: UInt64
         var storing: Bool
         var installing: Bool
+        /// The chunks that have arrived but are not being stored yet, oldest first.
+        var waiting: [Chunk] = []
+        var legacyPacing: LegacySnapshotPacing?
     }
     struct Chunk: Equatable {
         var offsetBytes: UInt64
@@ -57,17 +60,45 @@ struct SnapshotReceiver {
             return begin(
                 chunk, from: from, commit: commit, applied: applied, formats: formats, hasDiskSpace: hasDiskSpace)
         }
-        guard var current = incoming, !current.storing, !current.installing else { return [] }
-        guard hasDiskSpace else {
+        guard let current = incoming, !current.installing else { return [] }
+        guard hasDiskSpace || current.storing else {
             incoming = nil
             return [diskFullProblem(chunk, from), refuse(current.identifier, to: from)]
         }
-        guard chunk.offsetBytes == current.nextOffsetBytes, chunk.content == current.content,
-            let verified = validated(chunk)
-        else { return [requestChunk(current.identifier, from, offset: current.nextOffsetBytes)] }
-        current.storing = true
+        if hasDiskSpace, chunk.content == current.content, let verified = validated(chunk) { enqueue(verified) }
+        guard !current.storing else { return [] }
+        if let store = storeNext() { return [store] }
+        guard chunk.isLegacy else { return [requestChunk(current.identifier, from, offset: current.nextOffsetBytes)] }
+        let offset = incoming?.legacyPacing?.offset(
+            afterUnwanted: chunk, awaited: current.nextOffsetBytes, lastByte: current.content.totalBytes - 1)
+        return offset.map { [requestChunk(current.identifier, from, offset: $0)] } ?? []
+    }
+
+    mutating func tick(nowNanoseconds now: UInt64) -> [Action] {
+        guard let current = incoming, !current.storing, !current.installing,
+            incoming?.legacyPacing?.startsPause(nowNanoseconds: now) == true
+        else { return [] }
+        return [requestChunk(current.identifier, current.from, offset: current.content.totalBytes - 1)]
+    }
+
+    /// Keeps a chunk until its turn. The oldest make room, because a sender has given them up after a loss.
+    private mutating func enqueue(_ chunk: Chunk) {
+        guard var waiting = incoming?.waiting, !waiting.contains(where: { $0.offsetBytes == chunk.offsetBytes }) else {
+            return
+        }
+        waiting.append(chunk)
+        incoming?.waiting = waiting.suffix(2 * SnapshotWindow.chunksMax)
+    }
+
+    /// Starts to store the next chunk, if it has arrived.
+    private mutating func storeNext() -> Action? {
+        guard var current = incoming else { return nil }
+        let offset = current.nextOffsetBytes
+        let next = current.waiting.first { $0.offsetBytes == offset }
+        current.waiting.removeAll { $0.offsetBytes <= offset }
+        current.storing = next != nil
         incoming = current
-        return [.store(identifier: current.identifier, chunk: verified)]
+        return next.map { .store(identifier: current.identifier, chunk: $0) }
     }
 
     /// Handles the first chunk received for an unknown transfer, which need not be the start of the file.
@@ -100,7 +131,7 @@ struct SnapshotReceiver {
         if let old = incoming, old.content != chunk.content { actions.append(.discard(identifier: old.identifier)) }
         incoming = Incoming(
             from: from, identifier: chunk.identifier, content: chunk.content, nextOffsetBytes: 0, storing: true,
-            installing: false)
+            installing: false, legacyPacing: chunk.isLegacy ? LegacySnapshotPacing() : nil)
         return actions + [.begin(identifier: chunk.identifier, content: chunk.content, chunk: validated(chunk))]
     }
 
@@ -132,9 +163,11 @@ struct SnapshotReceiver {
         current.nextOffsetBytes = nextOffsetBytes
         let isComplete = nextOffsetBytes == current.content.totalBytes
         current.installing = isComplete
+        current.legacyPacing? = LegacySnapshotPacing()
         incoming = current
         let request = requestChunk(identifier, current.from, offset: nextOffsetBytes)
-        return isComplete ? [request, .install(identifier: identifier, content: current.content)] : [request]
+        let next = isComplete ? .install(identifier: identifier, content: current.content) : storeNext()
+        return [request, next].compactMap(\.self)
     }
 
     mutating func installFinished(identifier: UInt64, installed: Bool, problem: String?) -> [Action] {

@@ -1,9 +1,9 @@
 /// Streams snapshots to lagging peers. The state is pinned on the apply queue, copied and read on the background queue,
-/// and sent in chunks that the receiver requests one at a time.
+/// and sent in chunks as `SnapshotWindow` allows.
 ///
 /// One snapshot file serves all peers that are waiting at the same time. It is retained for a while after an
 /// interruption, because a peer can resume only with the same file. The sender runs on the core queue, holds at most
-/// one chunk per peer in memory, and never blocks apply, append or another peer.
+/// one window per peer in memory, and never blocks apply, append or another peer.
 struct SnapshotSender {
     struct Transfer {
         enum Stage: Equatable {
@@ -22,12 +22,10 @@ struct SnapshotSender {
         var heldIndex: LogIndex?
         /// When the receiver last showed that it is alive.
         var heardNanoseconds: UInt64
-        /// The time at which the last chunk was read for sending. `wantedBytes` is the offset of the requested chunk.
-        var sentNanoseconds: UInt64 = 0
-        var wantedBytes: UInt64 = 0
+        /// Set together with `file`.
+        var window: SnapshotWindow?
+        /// Whether a chunk is being read. The next one is read when it has been sent.
         var reading = false
-        /// Whether the rate limit delayed the requested chunk.
-        var isThrottled = false
     }
     /// An action for the node to perform.
     enum Action {
@@ -150,7 +148,8 @@ struct SnapshotSender {
         transfers[slot].file = file
         transfers[slot].heldIndex = file.position.index
         transfers[slot].heardNanoseconds = now
-        return read(slot, offsetBytes: 0, now)
+        transfers[slot].window = SnapshotWindow(totalBytes: file.sizeBytes, chunkBytesMax: limits.chunkBytes)
+        return readNext(slot, now)
     }
 
     mutating func pinned(
@@ -187,23 +186,27 @@ struct SnapshotSender {
 
     // MARK: Sending
 
-    private mutating func read(_ slot: Int, offsetBytes: UInt64, _ now: UInt64) -> [Action] {
-        guard let file = transfers[slot].file, !transfers[slot].reading else { return [] }
-        let count = Int(min(UInt64(limits.chunkBytes), file.sizeBytes - min(offsetBytes, file.sizeBytes)))
-        transfers[slot].wantedBytes = offsetBytes
-        rate.refill(nowNanoseconds: now)
-        guard rate.spend(count) else {
-            transfers[slot].isThrottled = true
+    /// Reads the next chunk if the window and the rate limit allow one, or else a probe if one is due.
+    private mutating func readNext(_ slot: Int, _ now: UInt64) -> [Action] {
+        guard let file = transfers[slot].file, !transfers[slot].reading, let range = takeRange(slot, now) else {
             return []
         }
-        transfers[slot].isThrottled = false
         transfers[slot].reading = true
-        transfers[slot].sentNanoseconds = now
         return [
             .read(
                 peer: transfers[slot].peer, identifier: transfers[slot].identifier, file: file,
-                offsetBytes: offsetBytes, count: count)
+                offsetBytes: range.lowerBound, count: range.count)
         ]
+    }
+
+    private mutating func takeRange(_ slot: Int, _ now: UInt64) -> Range<UInt64>? {
+        guard let chunk = transfers[slot].window?.nextChunk else {
+            return transfers[slot].window?.takeProbe(afterNanoseconds: limits.resendNanoseconds, nowNanoseconds: now)
+        }
+        rate.refill(nowNanoseconds: now)
+        guard rate.spend(chunk.count) else { return nil }
+        transfers[slot].window?.recordSent(chunk, nowNanoseconds: now)
+        return chunk
     }
 
     mutating func chunkRead(
@@ -219,7 +222,7 @@ struct SnapshotSender {
             position: file.position, identifier: identifier, offsetBytes: offsetBytes, totalBytes: file.sizeBytes,
             checksum: Checksum.crc32c(bytes), fileDigest: file.digest, format: file.format,
             bytes: bytes)
-        return [.send(peer: peer, chunk: chunk)]
+        return [.send(peer: peer, chunk: chunk)] + readNext(slot, now)
     }
 
     mutating func reply(from peer: NodeID, _ reply: SnapshotReply, nowNanoseconds now: UInt64) -> [Action] {
@@ -233,15 +236,11 @@ struct SnapshotSender {
         }
         if reply.refused { return finish(slot, position: nil, .failed, now) }
         transfers[slot].heardNanoseconds = now
-        // The receiver has all bytes and is installing, which may take a while. The last chunk stays requested: if the
-        // final reply is lost, resending the chunk makes the receiver repeat it.
-        if reply.nextOffsetBytes >= file.sizeBytes { return [] }
-        // A duplicate reply must not start a second stream of chunks. If the chunk was lost, `tick` resends it.
-        if reply.nextOffsetBytes == transfers[slot].wantedBytes { return [] }
-        return read(slot, offsetBytes: reply.nextOffsetBytes, now)
+        transfers[slot].window?.acknowledge(reply, nowNanoseconds: now)
+        return readNext(slot, now)
     }
 
-    /// Resends chunks that were throttled or have had no reply, and aborts transfers that have stalled. It also aborts
+    /// Sends probes and the chunks that were throttled, and aborts transfers that have stalled. It also aborts
     /// a transfer whose peer does not respond to heartbeats, because the snapshot would be stale when the peer returns.
     /// The core then probes the peer and may request another snapshot.
     mutating func tick(log: LogBounds, nowNanoseconds now: UInt64, isSilent: (NodeID) -> Bool) -> [Action] {
@@ -252,15 +251,7 @@ struct SnapshotSender {
         }
         for slot in transfers.indices.reversed() { actions += tick(slot, log: log, now, isSilent) }
         rotation &+= 1
-        let count = transfers.count
-        for step in 0..<count {
-            let slot = (rotation + step) % count
-            let transfer = transfers[slot]
-            guard transfer.stage == .sending, !transfer.reading else { continue }
-            if transfer.isThrottled || transfer.sentNanoseconds &+ limits.resendNanoseconds <= now {
-                actions += read(slot, offsetBytes: transfer.wantedBytes, now)
-            }
-        }
+        for step in transfers.indices { actions += readNext((rotation + step) % transfers.count, now) }
         return actions
     }
 
@@ -278,7 +269,7 @@ struct SnapshotSender {
             guard !transfer.reading else { return [] }
             if isSilent(transfer.peer) { return finish(slot, position: nil, .interrupted, now) }
             // Time spent throttled does not count toward the timeout.
-            if transfer.isThrottled { transfers[slot].heardNanoseconds = now }
+            if transfer.window?.nextChunk != nil { transfers[slot].heardNanoseconds = now }
             guard transfers[slot].heardNanoseconds &+ limits.timeoutNanoseconds <= now else { return [] }
             return finish(slot, position: nil, .stuck, now)
         }

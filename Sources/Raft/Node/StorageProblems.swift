@@ -8,6 +8,10 @@ public final class StorageProblems: Sendable {
         case log, apply, database
         case snapshotOut = "snapshot_out"
         case snapshotIn = "snapshot_in"
+        case logStalled = "log_stalled"
+        case applyStalled = "apply_stalled"
+
+        fileprivate var needsDiskSpace: Bool { ![.database, .logStalled, .applyStalled].contains(self) }
     }
     /// An ongoing problem and its message for operators.
     public struct Problem: Hashable, Sendable {
@@ -33,7 +37,7 @@ public final class StorageProblems: Sendable {
 
     /// Whether disk space is short, so that data retained only as an optimization should be released.
     var isDiskSpaceShort: Bool {
-        state.withLock { state in state.isNearLowMark || state.problems.contains { $0.kind != .database } }
+        state.withLock { state in state.isNearLowMark || state.problems.contains(where: \.kind.needsDiskSpace) }
     }
 
     func setNearLowMark(_ isNear: Bool) { state.withLock { $0.isNearLowMark = isNear } }

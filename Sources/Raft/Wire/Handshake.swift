@@ -11,7 +11,7 @@ public struct Hello: Hashable, Sendable {
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest protocol version that this build supports. It increases when older nodes could not read the new
     /// messages.
-    public static let protocolVersion: UInt16 = 7
+    public static let protocolVersion: UInt16 = 8
     /// The oldest supported version, which is that of the first release. Two nodes use the newest version that both
     /// support.
     public static let protocolVersionMin: UInt16 = 3

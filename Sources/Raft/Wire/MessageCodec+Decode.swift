@@ -45,14 +45,21 @@ extension MessageCodec {
             if layout >= 4 { heartbeat.state = try stateChecksum(&reader, "heartbeat.state") }
             if layout >= 5 { heartbeat.majorityDigestIndex = LogIndex(try reader.uint64("heartbeat.agreed")) }
             if layout >= 6 { heartbeat.silentMembers = try members(&reader, "heartbeat.silent") }
+            if layout >= 7 { heartbeat.stalledMembers = try stalledMembers(&reader) }
             return .heartbeat(heartbeat)
         case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
         case .forwardRefused: return .forwardRefused(try forwardRefusal(&reader))
         case .readRequest: return .readRequest(ReadRequest(context: try reader.uint64("readRequest.context")))
         case .readReply: return .readReply(try readReply(&reader))
-        case .snapshotChunk: return .snapshotChunk(try snapshotChunk(&reader))
-        case .snapshotReply: return .snapshotReply(try snapshotReply(&reader))
+        case .snapshotChunk:
+            var chunk = try snapshotChunk(&reader)
+            chunk.isLegacy = layout < 7
+            return .snapshotChunk(chunk)
+        case .snapshotReply:
+            var reply = try snapshotReply(&reader)
+            reply.isLegacy = layout < 7
+            return .snapshotReply(reply)
         case .timeoutNow: return .timeoutNow
         case .transferRequest:
             let named = try reader.boolean("transferRequest.hasTarget")
@@ -88,6 +95,30 @@ extension MessageCodec {
         return members
     }
 
+    private static func stall(_ code: UInt8, _ field: String) throws(WireError) -> Stall {
+        guard let stall = Stall(rawValue: code) else { throw .invalidValue(field: field, value: UInt64(code)) }
+        return stall
+    }
+
+    private static func stalledMembers(_ reader: inout WireReader) throws(WireError) -> [StalledMember] {
+        var members: [StalledMember] = []
+        for _ in 0..<(try reader.count("heartbeat.stalled", elementBytesMin: stalledMemberBytes)) {
+            let id = NodeID(try reader.uint64("heartbeat.stalled.id"))
+            let code = try reader.uint8("heartbeat.stalled.cause")
+            members.append(StalledMember(id: id, cause: try stall(code, "heartbeat.stalled.cause")))
+        }
+        return members
+    }
+
+    private static func workReport(_ reader: inout WireReader) throws(WireError) -> WorkReport {
+        var work = WorkReport(writeTicks: try reader.uint32("heartbeatReply.write"))
+        work.applyTicks = try reader.uint32("heartbeatReply.apply")
+        let code = try reader.uint8("heartbeatReply.stall")
+        if code != 0 { work.stall = try stall(code, "heartbeatReply.stall") }
+        work.hasResigned = try reader.boolean("heartbeatReply.resigned")
+        return work
+    }
+
     private static func heartbeatReply(_ reader: inout WireReader, layout: UInt8) throws(WireError) -> HeartbeatReply {
         var reply = HeartbeatReply(round: try reader.uint64("heartbeatReply.round"))
         reply.featureLevelMax = try reader.uint16("heartbeatReply.featureLevelMax")
@@ -97,6 +128,7 @@ extension MessageCodec {
         reply.storageIsLow = flags & 2 != 0
         reply.promiseNanoseconds = try reader.uint64("heartbeatReply.promise")
         if layout >= 5 { reply.state = try stateChecksum(&reader, "heartbeatReply.state") }
+        if layout >= 7 { reply.work = try workReport(&reader) }
         return reply
     }
 

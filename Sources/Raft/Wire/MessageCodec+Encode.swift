@@ -53,9 +53,11 @@ extension MessageCodec {
             if layout >= 4 { encode(heartbeat.state, to: &writer) }
             if layout >= 5 { writer.uint64(heartbeat.majorityDigestIndex.rawValue) }
             if layout >= 6 { encode(heartbeat.silentMembers, to: &writer) }
+            if layout >= 7 { encode(heartbeat.stalledMembers, to: &writer) }
         case .heartbeatReply(let reply):
             encode(reply, to: &writer)
             if layout >= 5 { encode(reply.state, to: &writer) }
+            if layout >= 7 { encode(reply.work, to: &writer) }
         case .forward(let request):
             writer.uint32(UInt32(request.proposals.count))
             for proposal in request.proposals {
@@ -106,6 +108,21 @@ extension MessageCodec {
         guard let members else { return }
         writer.uint32(UInt32(members.count))
         for member in members { writer.uint64(member.rawValue) }
+    }
+
+    private static func encode(_ members: [StalledMember], to writer: inout WireWriter) {
+        writer.uint32(UInt32(members.count))
+        for member in members {
+            writer.uint64(member.id.rawValue)
+            writer.uint8(member.cause.rawValue)
+        }
+    }
+
+    private static func encode(_ work: WorkReport, to writer: inout WireWriter) {
+        writer.uint32(work.writeTicks)
+        writer.uint32(work.applyTicks)
+        writer.uint8(work.stall?.rawValue ?? 0)
+        writer.boolean(work.hasResigned)
     }
 
     private static func encode(_ state: StateChecksum, to writer: inout WireWriter) {

@@ -6,16 +6,17 @@
 /// not crash on any input.
 public enum MessageCodec {
     /// The newest layout of the messages below.
-    public static let version: UInt8 = 6
+    public static let version: UInt8 = 7
     /// The oldest layout that is still decoded, and encoded for peers that support no newer one.
     public static let versionMin: UInt8 = 3
 
-    /// Returns the message layout for a negotiated protocol version. Versions 5 and 7 changed no message.
+    /// Returns the message layout for a negotiated protocol version. Version 5 changed no message.
     public static func layout(protocolVersion: UInt16) -> UInt8 {
         switch protocolVersion {
         case ...3: versionMin
         case 4, 5: 4
         case 6: 5
+        case 7: 6
         default: version
         }
     }
@@ -30,6 +31,8 @@ public enum MessageCodec {
     static let proposalFixedBytes = 21
     static let proposalIDBytes = 16
     static let positionBytes = 16
+    /// Id, cause.
+    static let stalledMemberBytes = 9
 
     /// First byte of a message. Numbers are never reused; 0xF0 and above are control frames.
     enum MessageType: UInt8 {
@@ -124,8 +127,12 @@ public enum MessageCodec {
             }
         case .heartbeat(let heartbeat):
             let silentBytes = 1 + (heartbeat.silentMembers.map { 4 + 8 * $0.count } ?? 0)
-            return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0) + (layout >= 6 ? silentBytes : 0)
-        case .heartbeatReply: return 8 + 2 + 8 + 1 + 8 + (layout >= 5 ? 16 : 0)
+            let stalledBytes = 4 + stalledMemberBytes * heartbeat.stalledMembers.count
+            let memberBytes = (layout >= 6 ? silentBytes : 0) + (layout >= 7 ? stalledBytes : 0)
+            return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0) + memberBytes
+        case .heartbeatReply:
+            let laterBytes = (layout >= 5 ? 16 : 0) + (layout >= 7 ? 10 : 0)
+            return 8 + 2 + 8 + 1 + 8 + laterBytes
         case .forward(let request):
             var total = 4 + request.proposals.count * proposalFixedBytes
             for proposal in request.proposals { total += proposal.payload.count }

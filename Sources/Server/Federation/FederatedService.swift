@@ -12,10 +12,18 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     /// reaches `FeatureLevel.changeStream` as soon as it has a leader.
     private static var startupPeriod: Duration { .seconds(5) }
 
+    func isApplyHung() -> Bool { base.isApplyHung() }
+
+    func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
+        try await submit(
+            envelope, timeoutMilliseconds: timeoutMilliseconds, waitMilliseconds: timeoutMilliseconds, client: nil)
+    }
+
     func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
     ) async throws(ServiceError) -> Committed {
-        var committed = try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
+        var committed = try await base.submit(
+            envelope, timeoutMilliseconds: timeoutMilliseconds, waitMilliseconds: waitMilliseconds, client: client)
         if envelope.command.waitsForPeers, committed.outcome.isPushedToPeers, canPushToPeers {
             committed.quorum = await gate.wait(forIndex: await firstIndex(of: envelope, committed))
         }

@@ -193,6 +193,7 @@ struct NodeRuntime {
         let scrub = ScrubJob(
             node: node, service: service, store: store, dataDirectory: configuration.dataDirectory, logger: logger)
         tasks.append(Task { await scrub.run() })
+        tasks.append(Task { await ResourceLimits().monitor(activity, logger: logger) })
         tasks.append(startSigningKeyRefresh(operations))
         if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
         return tasks

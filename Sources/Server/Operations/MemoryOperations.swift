@@ -165,6 +165,7 @@ public final class MemoryOperations: Sendable {
     func readIfPossible<Value: Sendable>(
         _ name: String, _ caller: Caller, isBrief: Bool = false, _ body: @escaping Read<Value>
     ) async -> Value? {
+        guard !service.isApplyHung() else { return nil }
         do { return try await read(name, caller, isBrief: isBrief, body).value } catch { return nil }
     }
 
@@ -225,8 +226,15 @@ public final class MemoryOperations: Sendable {
     }
 
     private func propose(_ envelope: CommandEnvelope, _ caller: Caller) async throws(OperationError) -> Committed {
-        let wait = caller.milliseconds(atMost: min(options.writeTimeoutMilliseconds, caller.waitMillisecondsMax))
-        do { return try await service.submit(envelope, timeoutMilliseconds: wait) } catch {
+        // Clients of earlier releases may not retry, so a large write waits long for its turn before it is refused.
+        // A shard that forwards a request gives up sooner.
+        let waitMax = (caller.isForwarded ? 2 : 6) * options.writeTimeoutMilliseconds
+        let wait = caller.milliseconds(atMost: min(waitMax, caller.waitMillisecondsMax))
+        let timeout = min(wait, options.writeTimeoutMilliseconds)
+        do {
+            return try await service.submit(
+                envelope, timeoutMilliseconds: timeout, waitMilliseconds: wait, client: caller.client)
+        } catch {
             throw failure(error, during: "write")
         }
     }

@@ -1,13 +1,13 @@
-/// Which members the leader hears from, and how many more voters may fail.
+/// Which members are working, and how many more voters may fail.
 ///
-/// The leader sends the silent members with every heartbeat, so all nodes that hear it report the same health.
+/// The leader names the other members in every heartbeat, so all nodes that hear it report the same health.
 public struct ClusterHealth: Hashable, Sendable {
     /// The overall condition of the cluster.
     public enum State: String, Sendable, CaseIterable {
         case healthy
-        /// A member is silent, but a majority of the voters is alive.
+        /// A member is silent or stalled, but the cluster serves.
         case degraded
-        /// This node knows no leader that a majority responds to.
+        /// This node knows no leader that can commit and apply writes.
         case unavailable
         /// The leader has not reported the silent members, because it runs an older release.
         case unknown
@@ -17,10 +17,28 @@ public struct ClusterHealth: Hashable, Sendable {
     public var voters: Int
     /// The ids of the members that do not respond to the leader.
     public var silent: [UInt64] = []
-    /// The voters that respond, and how many more of them may fail. Nil unless the state is healthy or degraded.
+    public var stalled: [Stalled] = []
+    /// The cause, if this node is stalled. It knows that of its own log and database even without a leader.
+    public var ownStall: String?
+    /// The voters that are working, and how many more of them may fail. Nil unless the state is healthy or degraded.
     public var margin: Margin?
     /// Set if the loss of one zone would leave no majority.
     public var zoneWarning: String?
+
+    /// A member that responds to the leader, but does not store or apply entries in time.
+    public struct Stalled: Hashable, Sendable {
+        public var id: UInt64
+        /// `log`, `apply` or `replication`.
+        public var cause: String
+        /// The words that follow the node's name in the summary.
+        public var symptom: String
+
+        public init(id: UInt64, cause: String, symptom: String) {
+            self.id = id
+            self.cause = cause
+            self.symptom = symptom
+        }
+    }
 
     /// The distance of an available cluster from losing its majority.
     public struct Margin: Hashable, Sendable {
@@ -40,21 +58,29 @@ public struct ClusterHealth: Hashable, Sendable {
         self.margin = margin
     }
 
-    /// One sentence for people, which every tool shows unchanged.
-    public var summary: String {
-        guard let margin else {
-            return state == .unknown
-                ? "the leader has not reported which members are alive; it may run an older release"
-                : "no leader with a majority is known; a leader needs \(voters / 2 + 1) of \(voters) voters"
-        }
-        let spare = margin.failuresTolerated > 0 ? "\(margin.failuresTolerated)" : silent.isEmpty ? "none" : "no"
-        let alive =
-            voters == 1
-            ? "the cluster has a single voter, so no failure is tolerated"
-            : "\(margin.votersAlive) of \(voters) voters are alive, and \(spare)\(silent.isEmpty ? "" : " more") may fail"
-        guard !silent.isEmpty else { return alive }
+    /// What is wrong with the members that are not working.
+    public var faults: [String] {
         let ids = silent.map(String.init).joined(separator: ", ")
-        return "\(silent.count == 1 ? "node \(ids) is" : "nodes \(ids) are") not responding; \(alive)"
+        let silence = "\(silent.count == 1 ? "node \(ids) is" : "nodes \(ids) are") not responding"
+        return (silent.isEmpty ? [] : [silence]) + stalled.map { "node \($0.id) \($0.symptom)" }
+    }
+
+    /// One sentence for people, which every tool shows unchanged.
+    public var summary: String { (faults + [conclusion]).joined(separator: "; ") }
+
+    private var conclusion: String {
+        if state == .unknown {
+            return "the leader has not reported which members are alive; it may run an older release"
+        }
+        guard let margin else {
+            return stalled.isEmpty
+                ? "no leader with a majority is known; a leader needs \(voters / 2 + 1) of \(voters) voters"
+                : "no write can succeed until \(voters / 2 + 1) of \(voters) voters are working"
+        }
+        guard voters > 1 else { return "the cluster has a single voter, so no failure is tolerated" }
+        let spare = margin.failuresTolerated > 0 ? "\(margin.failuresTolerated)" : faults.isEmpty ? "none" : "no"
+        return
+            "\(margin.votersAlive) of \(voters) voters are alive, and \(spare)\(faults.isEmpty ? "" : " more") may fail"
     }
 }
 
@@ -69,7 +95,8 @@ public enum Unreadiness: String, Sendable, CaseIterable {
     public var explanation: String {
         switch self {
         case .stopping: "this node is stopping; use another node"
-        case .noLeader: "this node knows no leader with a majority; start the other nodes, or check the network"
+        case .noLeader:
+            "this node knows no leader with a majority; start the other nodes, or check their disks and network"
         case .replaced: "the fleet no longer lists this cluster as a shard; use a node of the fleet"
         case .catchingUp: "this node cannot confirm that it has the latest writes yet; use another node until it has"
         }

@@ -31,7 +31,7 @@ public struct MembershipView: Hashable, Sendable {
         public var matchIndex: UInt64?
         public var lagEntries: UInt64?
         public var lastContactMilliseconds: UInt64?
-        /// Whether the member responds to the leader. Nil if this node does not know.
+        /// Whether the member is working: it responds to the leader, and is not stalled. Nil if this node does not know.
         public var isAlive: Bool?
         /// Where the member runs. Nil if it has not reported that.
         public var site: NodeSite?

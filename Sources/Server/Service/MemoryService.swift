@@ -111,6 +111,9 @@ public struct NodeStatus: Sendable {
     }
     /// Disk usage. Nil for a service without a data directory.
     public var storage: StorageReport?
+    public var resources: ResourceReport?
+    /// The writes that wait on this node before they enter the log.
+    public var queuedWrites = 0
     public var transport: TransportReport?
     public var leaders = LeaderReport()
     public var health = ClusterHealth(.unknown, voters: 0)
@@ -151,6 +154,12 @@ public protocol MemoryService: Sendable {
     /// Proposes a command, waits until this node has applied it, and returns its outcome. Returns within
     /// `timeoutMilliseconds`.
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed
+    /// The same for a caller that waits up to `waitMilliseconds` in all, which a large write may need for its turn.
+    func submit(
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
+    ) async throws(ServiceError) -> Committed
+    /// Returns whether apply hangs. A read may then block, so optional ones are to be skipped.
+    func isApplyHung() -> Bool
     /// Returns the highest feature level that every member supports. Commands up to this level can be submitted.
     func featureLevel() -> UInt16
     /// Returns the random number that distinguishes this cluster from all others, including those restored from it. It
@@ -205,6 +214,22 @@ extension MemoryService {
     /// member has been heard from once.
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
 
+    public func submit(
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
+    ) async throws(ServiceError) -> Committed {
+        try await submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
+    }
+
+    /// Reads something that status or metrics can do without. They must respond even if the database does not.
+    public func readIfPossible<Result: Sendable>(
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async -> Result? {
+        guard !isApplyHung() else { return nil }
+        // The requests that need the database report its failure.
+        return try? await read(body)
+    }
+
+    public func isApplyHung() -> Bool { false }
     public func lastLeaseChange() -> UInt64? { nil }
     public func clusterIdentity() -> UInt64 { 0 }
     public func fleet() -> FleetState? { nil }

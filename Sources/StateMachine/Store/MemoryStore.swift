@@ -258,15 +258,17 @@ public final class MemoryStore: @unchecked Sendable {
     // MARK: snapshots
 
     /// Pins the current state for a snapshot. The returned closure copies it to a file; call it once, on any thread.
-    /// - Parameter isClean: whether the copy must contain nothing of deleted rows (`CleanCopy`), which takes longer. It
-    ///   never contains erased text.
+    /// - Parameters:
+    ///   - isClean: whether the copy must contain nothing of deleted rows (`CleanCopy`), which takes longer. It never
+    ///     contains erased text.
+    ///   - isCancelled: polled during the copy, which fails once it returns true.
     public func prepareSnapshot(
-        isClean: Bool = false
+        isClean: Bool = false, isCancelled: @escaping @Sendable () -> Bool = { false }
     ) throws(StoreError) -> @Sendable () -> Result<StoreSnapshot, StoreError> {
         let pinned = try writerLock.withLock { () throws(StoreError) in
             let writer = try committedWriter("prepare a snapshot")
             let erasure = try writer.database.lastErasure()
-            return try pinState(writer, isClean: isClean || needsRewrite(for: erasure))
+            return try pinState(writer, isClean: isClean || needsRewrite(for: erasure), isCancelled: isCancelled)
         }
         return { [options, directory] in pinned.copy { options.snapshotMarginBytes + directory.growth.pendingBytes } }
     }

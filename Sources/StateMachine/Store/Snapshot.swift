@@ -43,7 +43,7 @@ final class PinnedState: @unchecked Sendable {
 
     /// - Parameters:
     ///   - isClean: whether to copy rows (`CleanCopy`) instead of pages.
-    ///   - isCancelled: polled during a clean copy, which fails once it returns true.
+    ///   - isCancelled: polled during the copy, which fails once it returns true.
     init(
         generation: Generation, path: String, applied: AppliedState, isClean: Bool,
         isCancelled: @escaping @Sendable () -> Bool
@@ -89,6 +89,7 @@ final class PinnedState: @unchecked Sendable {
         }
         do throws(StoreError) {
             try copyContents(from: source, marginBytes: marginBytes)
+            try checkCancellation()
             let damage = try findCorruption()
             try files.syncFile(path)
             if let damage {
@@ -127,9 +128,13 @@ final class PinnedState: @unchecked Sendable {
         try target.execute("PRAGMA synchronous = OFF")
         guard isClean else { return try copyPages(from: source, to: target, requireDiskSpace) }
         try CleanCopy(source: source, target: target).run { () throws(StoreError) in
-            guard !isCancelled() else { throw StoreError(doing: "copy a snapshot", message: "it was cancelled") }
+            try checkCancellation()
             try requireDiskSpace(pages: 0)
         }
+    }
+
+    private func checkCancellation() throws(StoreError) {
+        if isCancelled() { throw StoreError(doing: "copy a snapshot", message: "it was cancelled") }
     }
 
     /// Copies every page with SQLite's backup API.
@@ -142,6 +147,7 @@ final class PinnedState: @unchecked Sendable {
         var step = SQLITE_OK
         do throws(StoreError) {
             while step == SQLITE_OK {
+                try checkCancellation()
                 step = sqlite3_backup_step(backup, 256)
                 // Recheck the free space, because apply and other programs keep writing during the copy.
                 if step == SQLITE_OK { try requireDiskSpace(Int64(sqlite3_backup_remaining(backup))) }

@@ -176,3 +176,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="MnemeBackupTooOld", job="old"}', value: 1}
           - {labels: '{alertname="MnemeNoBackup", job="none"}', value: 1}
+  # A node that is cut off does not make its cluster unavailable.
+  - interval: 1m
+    input_series:
+      - {series: 'mneme_raft_is_leader{job="hung", instance="a"}', values: 1x10}
+      - {series: 'mneme_cluster_available{job="hung", instance="a"}', values: 0x10}
+      - {series: 'mneme_memory_private_bytes{job="hung", instance="a"}', values: 70x10}
+      - {series: 'mneme_memory_limit_bytes{job="hung", instance="a"}', values: 100x10}
+      - {series: 'mneme_raft_is_leader{job="large", instance="a"}', values: 1x10}
+      - {series: 'mneme_cluster_available{job="large", instance="a"}', values: 1x10}
+      - {series: 'mneme_cluster_available{job="large", instance="b"}', values: 0x10}
+      - {series: 'mneme_memory_private_bytes{job="large", instance="a"}', values: 90x10}
+      - {series: 'mneme_memory_limit_bytes{job="large", instance="a"}', values: 100x10}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="MnemeCannotCommit", job="hung"}', value: 1}
+          - {labels: '{alertname="MnemeMemoryNearLimit", job="large"}', value: 1}

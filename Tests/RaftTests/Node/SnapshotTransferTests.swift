@@ -69,8 +69,10 @@ import Testing
         _ sender: inout SnapshotSender, _ next: UInt64, installed: Bool = false, refused: Bool = false,
         identifier: UInt64 = 1, now: UInt64 = 0
     ) -> [String] {
-        let reply = SnapshotReply(
+        var reply = SnapshotReply(
             identifier: identifier, nextOffsetBytes: next, installed: installed, refused: refused)
+        // One chunk at a time keeps these dialogues short. `SnapshotLinkTests` covers the window.
+        reply.isLegacy = true
         return describe(sender.reply(from: Self.peer, reply, nowNanoseconds: now))
     }
     private func tick(
@@ -149,17 +151,17 @@ import Testing
         #expect(receiveReply(&sender, 10) == ["read 10+10"])
         #expect(receiveReply(&sender, 10) == [])
         #expect(wasRead(&sender, 10) == ["send 10"])
-        #expect(receiveReply(&sender, 10) == [], "the chunk was already sent; only a timeout resends it")
-        #expect(tick(&sender, Self.second) == ["read 10+10"])
+        #expect(receiveReply(&sender, 10) == [], "the chunk was already sent")
     }
 
-    @Test func `a lost chunk is resent only after the resend interval`() {
+    @Test func `a chunk is resent only after the receiver has stored a probe in its place`() {
         var sender = startedSender()
         _ = wasRead(&sender, 0)
         #expect(tick(&sender, Self.second / 2) == [])
-        #expect(tick(&sender, Self.second) == ["read 0+10"])
+        #expect(tick(&sender, Self.second) == ["read 0+1"])
         #expect(tick(&sender, 3 * Self.second) == [], "a read is under way")
         #expect(wasRead(&sender, 0) == ["send 0"])
+        #expect(receiveReply(&sender, 1) == ["read 1+10"])
     }
 
     @Test func `a receiver that lost its chunks is sent the snapshot from the beginning`() {
@@ -167,13 +169,16 @@ import Testing
         _ = wasRead(&sender, 0)
         _ = receiveReply(&sender, 10)
         _ = wasRead(&sender, 10)
+        #expect(receiveReply(&sender, 0) == [], "this could be a delayed reply")
+        #expect(tick(&sender, Self.second) == ["read 10+1"])
+        _ = wasRead(&sender, 10)
         #expect(receiveReply(&sender, 0) == ["read 0+10"])
     }
 
     @Test func `bug 39: the last chunk is resent if the final reply is lost`() {
         var sender = allSent()
-        #expect(tick(&sender, Self.second) == ["read 90+10"])
-        #expect(wasRead(&sender, 90) == ["send 90"])
+        #expect(tick(&sender, Self.second) == ["read 99+1"])
+        #expect(wasRead(&sender, 99) == ["send 99"])
         // The peer has installed the snapshot by now and refuses. The core then probes for the matching log index.
         #expect(receiveReply(&sender, 0, refused: true) == ["finished nil", "discard"])
     }
@@ -302,63 +307,49 @@ import Testing
 
     // MARK: Rate limit
 
-    /// Uses 1 MiB chunks at 4 MiB/s, ticks of 10 ms and receivers that reply immediately.
-    @Test func `the rate limit applies to all peers together, and each gets a share`() {
-        let mebibyte = 1 << 20
-        var sender = makeSender(bytesPerSecondMax: 4 * mebibyte, chunkBytes: mebibyte)
+    /// Sends an endless file to receivers that reply immediately, with ticks of 10 ms. No transfer may end.
+    private func chunksSent(
+        by sender: inout SnapshotSender, seconds: UInt64
+    ) -> [(peer: NodeID, count: Int, nanoseconds: UInt64)] {
         let file = SnapshotFile(
             position: Self.file.position, path: "big", sizeBytes: 1 << 40, digest: Self.file.digest)
-        _ = start(&sender)
-        _ = start(&sender, peer: NodeID(3))
-        var sent: [NodeID: Int] = [:]
-        var now: UInt64 = 0
-        func carryOut(_ actions: [SnapshotSender.Action]) {
-            for case .read(let peer, let identifier, _, let offset, let count) in actions {
-                sent[peer, default: 0] += count
-                _ = sender.chunkRead(
+        var sent: [(peer: NodeID, count: Int, nanoseconds: UInt64)] = []
+        var actions = sender.copied(peer: Self.peer, result: .success(file), nowNanoseconds: 0)
+        for now in stride(from: 0, through: seconds * Self.second, by: 10_000_000) {
+            actions += sender.tick(log: logBounds(), nowNanoseconds: now, isSilent: { _ in false })
+            while !actions.isEmpty {
+                let action = actions.removeFirst()
+                if case .finished(let peer, _) = action { Issue.record("the transfer to \(peer) ended") }
+                guard case .read(let peer, let identifier, _, let offset, let count) = action else { continue }
+                sent.append((peer, count, now))
+                actions += sender.chunkRead(
                     peer: peer, identifier: identifier, offsetBytes: offset, result: .success([1]), nowNanoseconds: now)
                 let reply = SnapshotReply(
                     identifier: identifier, nextOffsetBytes: offset + UInt64(count), installed: false, refused: false)
-                carryOut(sender.reply(from: peer, reply, nowNanoseconds: now))
+                actions += sender.reply(from: peer, reply, nowNanoseconds: now)
             }
         }
-        carryOut(sender.copied(peer: Self.peer, result: .success(file), nowNanoseconds: now))
-        while now < 20 * Self.second {
-            now += 10_000_000
-            carryOut(sender.tick(log: logBounds(), nowNanoseconds: now, isSilent: { _ in false }))
-        }
+        return sent
+    }
+
+    @Test func `the rate limit applies to all peers together, and each gets a share`() {
+        let mebibyte = 1 << 20
+        var sender = makeSender(bytesPerSecondMax: 4 * mebibyte, chunkBytes: mebibyte)
+        _ = start(&sender)
+        _ = start(&sender, peer: NodeID(3))
+        let sent = Dictionary(chunksSent(by: &sender, seconds: 20).map { ($0.peer, $0.count) }, uniquingKeysWith: +)
         let total = sent.values.reduce(0, +) / mebibyte
         #expect((78...84).contains(total), "\(total) MiB in 20 s")
         #expect(sent.count == 2)
         for (peer, bytes) in sent { #expect(bytes / mebibyte > 25, "\(peer) got \(bytes / mebibyte) MiB") }
     }
 
-    @Test func `a transfer delayed by the rate limit does not time out`() {
-        let chunk = 4 << 20
-        var sender = makeSender(bytesPerSecondMax: 1, chunkBytes: chunk)
+    @Test func `a transfer delayed by the rate limit does not time out`() throws {
+        var sender = makeSender(bytesPerSecondMax: 1, chunkBytes: 4 << 20)
         _ = start(&sender)
-        let file = SnapshotFile(
-            position: Self.file.position, path: "big", sizeBytes: 3 * UInt64(chunk), digest: Self.file.digest)
-        _ = sender.copied(peer: Self.peer, result: .success(file), nowNanoseconds: 0)
-        var now: UInt64 = 0
-        var seconds: [UInt64] = []
-        for number in 1...2 {
-            _ = sender.chunkRead(
-                peer: Self.peer, identifier: 1, offsetBytes: UInt64((number - 1) * chunk), result: .success([1]),
-                nowNanoseconds: now)
-            let reply = SnapshotReply(
-                identifier: 1, nextOffsetBytes: UInt64(number * chunk), installed: false, refused: false)
-            #expect(describe(sender.reply(from: Self.peer, reply, nowNanoseconds: now)) == [], "the bucket is empty")
-            let begin = now
-            var actions: [String] = []
-            while actions.isEmpty, now < 300 * Self.second {
-                now += Self.second
-                actions = tick(&sender, now)
-            }
-            #expect(actions == ["read \(number * chunk)+\(chunk)"])
-            seconds.append((now - begin) / Self.second)
-        }
-        // The minimum rate is 64 KiB/s, at which one chunk takes six times the transfer timeout.
-        #expect(seconds == [1, 64], "\(seconds)")
+        let times = chunksSent(by: &sender, seconds: 300).map(\.nanoseconds)
+        let pause = try #require(zip(times.dropFirst(), times).map { $0 - $1 }.max())
+        // The minimum rate is 64 KiB/s, at which a full chunk takes six times the transfer timeout.
+        #expect((63...65).contains(pause / Self.second))
     }
 }

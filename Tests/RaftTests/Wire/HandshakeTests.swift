@@ -63,7 +63,7 @@ struct HandshakeTests {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
         bytes[9] = 1
         for length in 11...bytes.count {
-            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 7)) {
+            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 8)) {
                 try HandshakeTests.decode(Array(bytes[..<length]) + [1, 2, 3])
             }
         }
@@ -72,7 +72,7 @@ struct HandshakeTests {
     @Test("the bytes of a hello are those of the documented format")
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
-        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [7, 0, 3, 0] + HandshakeTests.cluster
+        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [8, 0, 3, 0] + HandshakeTests.cluster
         let tail: [UInt8] = [1] + zeros + [2] + zeros + [77] + zeros + [17, 0] + Array("host.example:7001".utf8)
         let run = [5] + zeros + [6] + zeros
         let claim: [UInt8] = [8, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]
@@ -113,8 +113,8 @@ struct HandshakeTests {
         #expect(later.commonVersion(9...12) == 9)
         #expect(later.commonVersion(10...12) == nil)
         later.versions = 3...9
-        #expect(later.commonVersion(Hello.protocolVersions) == 7)
-        later.versions = 8...9
+        #expect(later.commonVersion(Hello.protocolVersions) == 8)
+        later.versions = 9...9
         #expect(later.commonVersion(Hello.protocolVersions) == nil)
     }
 

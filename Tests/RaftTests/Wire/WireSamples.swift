@@ -71,6 +71,9 @@ enum WireSamples {
                 majorityDigestIndex: LogIndex(random.number()))
             let count = random.next() % 4
             if count < 3 { heartbeat.silentMembers = (0..<count).map { _ in NodeID(random.number()) } }
+            heartbeat.stalledMembers = Stall.allCases.prefix(Int(count)).map {
+                StalledMember(id: NodeID(count), cause: $0)
+            }
             return .heartbeat(heartbeat)
         case 8:
             let level = UInt16(truncatingIfNeeded: random.next())
@@ -79,7 +82,10 @@ enum WireSamples {
                     round: random.number(), featureLevelMax: level, matched: LogIndex(random.number()),
                     isRejectingEntries: flag,
                     storageIsLow: count % 2 == 0, promiseNanoseconds: random.number(),
-                    state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number())))
+                    state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number()),
+                    work: WorkReport(
+                        writeTicks: UInt32(level), applyTicks: UInt32(count), stall: Stall(rawValue: UInt8(level % 4)),
+                        hasResigned: flag)))
         case 9:
             let proposals = (0..<count).map { _ in
                 let length = Int(random.next() % UInt64(payloadBytesMax + 1))

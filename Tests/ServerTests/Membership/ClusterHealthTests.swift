@@ -37,4 +37,29 @@ struct ClusterHealthTests {
         #expect(health(voters: [1, 2, 3], silent: nil, leader: nil) == ClusterHealth(.unavailable, voters: 3))
         #expect(health(voters: [1, 2, 3], silent: nil) == ClusterHealth(.unknown, voters: 3))
     }
+
+    private func state(silent: [UInt64] = [], stalled: [UInt64: Stall]) -> MembershipState {
+        MembershipState(
+            configuration: Configuration(voters: (1...3).map { NodeID($0) }), term: 1, leaderID: 1, lastIndex: 1,
+            progress: [], silent: silent.map { NodeID($0) },
+            stalled: stalled.map { StalledMember(id: NodeID($0.key), cause: $0.value) })
+    }
+
+    @Test(arguments: Stall.allCases) func `a stalled voter is named and is no spare`(cause: Stall) {
+        let health = state(stalled: [3: cause]).health
+        #expect(health.state == .degraded)
+        #expect(health.summary == "node 3 \(cause.symptom); 2 of 3 voters are alive, and no more may fail")
+    }
+
+    @Test func `a cluster that cannot commit is unavailable, and its nodes are not ready`() {
+        for state in [state(stalled: [2: .log, 3: .replication]), state(silent: [2], stalled: [3: .log])] {
+            #expect(state.health.state == .unavailable)
+            #expect(state.unreadiness == .noLeader)
+        }
+    }
+
+    @Test func `followers that store entries without applying them leave the leader serving`() {
+        #expect(state(stalled: [2: .apply, 3: .apply]).unreadiness == nil)
+        #expect(state(stalled: [1: .apply, 2: .apply, 3: .apply]).health.state == .unavailable)
+    }
 }

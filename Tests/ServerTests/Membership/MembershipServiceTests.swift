@@ -106,7 +106,7 @@ struct MembershipServiceTests {
     }
 
     static let refusals: [(RefusalReason, Bool)] = [
-        (.quorumUnreachable, false), (.diskFull, false), (.stopping, false), (.notCaughtUp, true), (.tooLarge, true),
+        (.diskFull, false), (.stopping, false), (.notCaughtUp, true), (.tooLarge, true),
     ]
 
     @Test(arguments: refusals)
@@ -123,6 +123,13 @@ struct MembershipServiceTests {
         case .notFound, .outcomeUnknown, .timedOut, nil: Issue.record("\(String(describing: refusal))")
         }
         #expect(backend.elapsedMilliseconds == 0)
+    }
+
+    @Test func `a change waits for a voter that is late with an entry`() async throws {
+        let backend = ScriptedMembershipBackend(threeVoters())
+        backend.queueChangeResults([.refused(.quorumUnreachable), .refused(.quorumUnreachable)])
+        let plan = MembershipPlan(priorities: [.init(id: 2, priority: 1)])
+        #expect(try await service(backend).change(plan, waitMilliseconds: 0).isFinished)
     }
 
     @Test func `a change that is blocked by another change fails after five seconds`() async throws {

@@ -111,6 +111,7 @@ public final class SimulatedNode: @unchecked Sendable {
         observed.onEvent = { [unowned self, unowned monitor] moment in monitor.report(moment, on: self) }
         observed.onPositionChange = { [unowned self, unowned monitor] position in monitor.applied(position, on: self) }
         lanes[0].afterTask = { [unowned self, unowned monitor] in monitor.coreDidRun(on: self) }
+        lanes[1].willSync = { [unowned node] in node.statusOnCoreQueue.writesPending > 0 }
         cluster.network.attach(id) { [unowned node] in node.receive([$0]) }
         isPaused = false
         node.start()

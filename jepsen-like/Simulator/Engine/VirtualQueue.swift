@@ -20,6 +20,9 @@ public final class VirtualQueue: SerialQueue, @unchecked Sendable {
     private var overdueCount = 0
     /// Called after every task.
     var afterTask: () -> Void = {}
+    /// Returns whether the next task will sync, and therefore take `QueueLatency.syncNanoseconds`.
+    var willSync: () -> Bool = { false }
+    private var syncEndNanoseconds: UInt64?
 
     init(time: VirtualTime, kind: VirtualTime.Kind, node: NodeID, latency: QueueLatency) {
         self.time = time
@@ -52,6 +55,13 @@ public final class VirtualQueue: SerialQueue, @unchecked Sendable {
         }
         // `unstall` can leave more scheduled events than there are tasks.
         guard head < tasks.count else { return }
+        if syncEndNanoseconds == nil, latency.syncNanoseconds > 0, willSync() {
+            syncEndNanoseconds = time.nowNanoseconds &+ latency.syncNanoseconds
+        }
+        if let end = syncEndNanoseconds, time.nowNanoseconds < end {
+            return time.push(at: end, kind: kind, node: node, slot: slot)
+        }
+        syncEndNanoseconds = nil
         let work = tasks[head]
         head += 1
         if head == tasks.count {
@@ -112,6 +122,8 @@ public final class QueueLatency: @unchecked Sendable {
     public var applyNanosecondsMax: UInt64
     public var diskNanosecondsMin: UInt64
     public var diskNanosecondsMax: UInt64
+    /// The time that a slow disk adds to every write of the log.
+    public var syncNanoseconds: UInt64 = 0
     /// Whether one disk operation in a thousand takes twenty times as long.
     public var hasSlowDiskTail = false
     /// Multiplies processor and apply delays. It is 1 on a healthy machine and 10 to 100 under CPU contention.

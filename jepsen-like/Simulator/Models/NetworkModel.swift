@@ -14,6 +14,8 @@ public struct NetworkModel: Sendable, Equatable {
     /// The maximum delay of late duplicates. A tenth of all duplicates are late, so that messages from old terms reach
     /// restarted nodes.
     public var lateDuplicateNanosecondsMax: UInt64 = 0
+    /// The rate at which each link carries messages, or nil for no limit. It needs `isOrdered`.
+    public var bytesPerSecond: Int?
     /// Whether each link delivers messages in order.
     public var isOrdered = false
     /// The number of messages that a clogged link holds. Each further message is dropped with probability 1/2.

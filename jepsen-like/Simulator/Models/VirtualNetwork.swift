@@ -120,6 +120,9 @@ public final class VirtualNetwork: @unchecked Sendable {
         }
         if model.isOrdered {
             delivery = max(delivery, links[link].lastDeliveryNanoseconds)
+            if let rate = model.bytesPerSecond {
+                delivery += UInt64(MessageCodec.encodedBytes(message) * 1_000_000_000 / rate)
+            }
             links[link].lastDeliveryNanoseconds = delivery
         }
         let carried = throughWireFormat(message)

@@ -12,7 +12,8 @@ public struct Scenario: Sendable {
     /// checkers would report.
     var runsCheckers = true
 
-    public static let all: [Scenario] = leadership + leases + flow + storage + copies + neighbours
+    public static let all: [Scenario] =
+        leadership + leases + flow + storage + copies + neighbours + slowDisks + slowLinks
 
     /// Runs the scenario with one seed. `trace` receives each line of the trace.
     public func run(seed: UInt64, trace: ((String) -> Void)? = nil) -> RunOutcome {

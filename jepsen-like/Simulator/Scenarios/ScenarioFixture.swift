@@ -33,6 +33,10 @@ final class ScenarioFixture: @unchecked Sendable {
     var trace: ((String) -> Void)?
     /// The number of messages sent, indexed by `MessageKind.rawValue`.
     private(set) var messages = [Int](repeating: 0, count: MessageKind.allCases.count)
+    /// The bytes of all snapshot chunks that were sent, and the size of the last snapshot.
+    private(set) var snapshotBytes = (sent: 0, size: 0)
+    /// How many of the writes of `beginProbe` have been applied.
+    private(set) var servedProbes = 0
 
     init(seed: UInt64, options: SimulatedCluster.Options) {
         outcome = RunOutcome(seed: seed, profile: .tiny)
@@ -41,7 +45,11 @@ final class ScenarioFixture: @unchecked Sendable {
         cluster = SimulatedCluster(seed: seed, options: options) { node, _ in
             RegisterMachineHost(limits: RegisterLimits(), node: node, log: log)
         }
-        cluster.onMessage = { [unowned self] in messages[Int(MessageKind($0.body).rawValue)] += 1 }
+        cluster.onMessage = { [unowned self] message in
+            messages[Int(MessageKind(message.body).rawValue)] += 1
+            guard case .snapshotChunk(let chunk) = message.body else { return }
+            snapshotBytes = (snapshotBytes.sent + chunk.bytes.count, Int(chunk.totalBytes))
+        }
         cluster.monitor.onChange = { [unowned self] node, before, after in
             guard let trace, before?.role != after.role || before?.term != after.term || before?.leader != after.leader
             else { return }
@@ -134,6 +142,14 @@ final class ScenarioFixture: @unchecked Sendable {
             }
             history.succeed(
                 operation, atNanoseconds: now, status: outcome.status, index: outcome.index, result: outcome.value)
+        }
+    }
+
+    /// Starts a write that only shows whether clients are served. It has no session, and therefore changes no register.
+    func beginProbe(on node: NodeID) {
+        let command = RegisterCommand.encode(Request(client: 2, sequence: 1, action: .write))
+        cluster.raft(node)?.propose(command, timeoutNanoseconds: 20 * electionTimeout) { [self] result in
+            if case .applied = result { servedProbes += 1 }
         }
     }
 

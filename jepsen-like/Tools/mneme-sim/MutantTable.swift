@@ -91,6 +91,16 @@ extension MutantCase {
         MutantCase(55, .scenario("hanging-disk"), ["leads on"]),
         MutantCase(59, .scenario("lost-window"), ["does not become equal"]),
         MutantCase(60, .scenario("lost-target"), ["takes no writes"]),
+        MutantCase(171, .scenario("slow-disks"), ["elections", "writes succeed"]),
+        MutantCase(172, .scenario("slow-election"), ["elections"]),
+        MutantCase(173, .scenario("slow-voters"), ["elections"]),
+        MutantCase(174, .scenario("hung-members"), ["as stalled"]),
+        MutantCase(175, .scenario("hung-spare"), ["accepts the removal"]),
+        MutantCase(176, .scenario("slow-favourite"), ["elections"]),
+        MutantCase(177, .scenario("relapsing-favourite"), ["elections"]),
+        MutantCase(178, .scenario("slow-apply"), ["elections", "writes succeed"]),
+        MutantCase(179, .scenario("narrow-link"), ["counts as working"]),
+        MutantCase(180, .scenario("slow-voters-5"), ["elections"]),
     ]
 }
 #endif

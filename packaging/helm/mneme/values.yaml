@@ -116,6 +116,7 @@ extraVolumes: []
 extraVolumeMounts: []
 initContainers: []
 
+# Enough for about 70,000 vectors of the default model. See "Memory" in docs/operations/running.md.
 resources:
   requests:
     cpu: 250m

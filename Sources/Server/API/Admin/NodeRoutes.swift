@@ -59,6 +59,7 @@ enum NodeRoutes {
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
             "model": ModelRoutes.document(status, call),
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
+            "resources": status.resources.map(document) ?? .null,
             "storage": storageDocument(status.storage), "tls": tls,
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
             "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
@@ -79,9 +80,21 @@ enum NodeRoutes {
             "failures_tolerated": health.margin.map { JSONValue.count($0.failuresTolerated) } ?? .null,
             "not_ready_reason": .nullable(unreadiness?.rawValue), "ready": .bool(unreadiness == nil),
             "silent": .array(health.silent.map { JSONValue.number($0) }), "state": .string(health.state.rawValue),
+            "stalled": .array(health.stalled.map(document)), "own_stall": .nullable(health.ownStall),
             "summary": .string(health.summary), "voters": .count(health.voters),
             "voters_alive": health.margin.map { JSONValue.count($0.votersAlive) } ?? .null,
             "zone_warning": .nullable(health.zoneWarning),
+        ]
+    }
+
+    private static func document(_ member: ClusterHealth.Stalled) -> JSONValue {
+        ["cause": .string(member.cause), "id": .number(member.id)]
+    }
+
+    private static func document(_ report: ResourceReport) -> JSONValue {
+        [
+            "cpu_limit": .double(report.cpuLimit), "memory_limit_bytes": .count(report.memoryLimitBytes),
+            "memory_private_bytes": .count(report.privateBytes), "warning": .nullable(report.warning),
         ]
     }
 
@@ -274,7 +287,13 @@ private enum Shapes {
         "voters_alive": .count.orNull, "failures_tolerated": .count.orNull, "silent": .list(.count), "ready": .flag,
         "zone_warning?": .text.orNull.described("Set if the loss of one zone would leave no majority."),
         "not_ready_reason": .text.orNull,
+        "stalled?": .list(["id": .count, "cause": .text.described("`log`, `apply` or `replication`.")]),
+        "own_stall?": .text.orNull.described("The cause, if this node is stalled."),
     ]).named("ClusterHealth")
+
+    static let resources = Shape.object([
+        "memory_private_bytes": .count, "memory_limit_bytes": .count, "cpu_limit": .number, "warning": .text.orNull,
+    ]).named("ResourceStatus")
 
     static let storage = Shape.object([
         "free_bytes": .count.orNull, "wanted_bytes": .count.orNull, "room_bytes": .count, "low": .flag,
@@ -307,7 +326,7 @@ private enum Shapes {
         "last_index": .count, "digest": .text, "log_bytes": .count, "uptime_ms": .count,
         "peers": .list(Shape.member), "keys": authStatus, "storage": storage.orNull,
         "vectors": Shape.vectorStatus.orNull, "tls": tls.orNull, "elections": .list(election),
-        "leader_state": leaderState.orNull,
+        "leader_state": leaderState.orNull, "resources?": resources.orNull,
         "version?": .text, "cluster_identity?": .text.orNull, "model?": Shape.modelStatus, "health?": clusterHealth,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
         "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,

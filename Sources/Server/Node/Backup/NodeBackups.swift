@@ -64,8 +64,10 @@ final class NodeBackups: BackupSource {
         var manifest = BackupManifest()
         manifest.createdSeconds = context.clock.wallNanoseconds() / Timestamp.nanosecondsPerSecond
         guard
-            var moment = try await Self.perform(on: applyQueue.submit, { [self] () throws(StoreError) in try pin() })
-                .get()
+            var moment = try await Self.perform(
+                on: applyQueue.submit, { [self] () throws(StoreError) in try pin(for: client) }
+            )
+            .get()
         else { return nil }
         let configuration = try Self.configuration(of: moment.applied)
         // A restored cluster inherits this level. The one that the store records can be lower.
@@ -122,7 +124,7 @@ final class NodeBackups: BackupSource {
     }
 
     /// Pins the current state. Must run on the apply queue, so that no entry is applied between these steps.
-    private func pin() throws(StoreError) -> BackupHandles? {
+    private func pin(for client: (any WaitingClient)?) throws(StoreError) -> BackupHandles? {
         // `readIfIdle` fails while a write transaction is open, which is nearly always the case under steady writes.
         if store.hasOpenTransaction { try store.endTransaction() }
         guard case let reader?? = try store.readIfIdle({ reader throws(StoreError) in try reader.pin() }) else {
@@ -130,7 +132,7 @@ final class NodeBackups: BackupSource {
         }
         return BackupHandles(
             applied: store.applied(), reader: reader,
-            copy: try store.prepareSnapshot(isClean: true))
+            copy: try store.prepareSnapshot(isClean: true) { client?.hasLeft == true })
     }
 
     /// Runs blocking disk work on a global dispatch queue, to keep it off the event loops.

@@ -173,11 +173,14 @@ public struct ServeConfiguration: Sendable {
     }
 
     var coreOptions: CoreOptions {
-        CoreOptions(
+        var options = CoreOptions(
             heartbeatTicks: Int(max(1, heartbeatMilliseconds / tickMilliseconds)),
             electionTimeoutTicks: Int(max(4, electionTimeoutMilliseconds / tickMilliseconds)),
             leaderLeaseReads: leaseReads, tickNanoseconds: tickMilliseconds * 1_000_000,
             featureLevelMax: FeatureLevel.max, bootstrapsUnanimously: true)
+        // A stall is known before the write that met it times out, unless a long election timeout asks for patience.
+        options.stallTicks = max(Int(8_000 / tickMilliseconds), 4 * options.electionTimeoutTicks)
+        return options
     }
     var nodeOptions: NodeOptions {
         var options = NodeOptions()

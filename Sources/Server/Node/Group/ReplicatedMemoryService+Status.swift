@@ -4,29 +4,35 @@ import StateMachine
 
 /// The node's readiness, status and metrics. None of them needs a leader.
 extension ReplicatedMemoryService {
-    /// A ready node has every write that was acknowledged longer ago than this. Probes therefore cause at most about
-    /// one quorum check in this time, however many there are.
+    /// Probes cause at most about one quorum check in this time, however many there are.
     private static let readyAgeMillisecondsMax: UInt64 = 1_000
+    /// A busy node has confirmed its state at least this recently. It spans the usual interval between two probes.
+    private static let busyAgeMillisecondsMax: UInt64 = 20_000
     /// Below one second, which is the default timeout of a Kubernetes probe.
     private static let readyWaitMilliseconds = 800
 
-    /// Returns nil if the node is ready: a majority has just confirmed a commit index, and the node has applied it.
+    /// Returns nil if the node is ready: it is a working member of an available cluster, and has caught up recently.
     func unreadiness() async -> Unreadiness? {
         if context.stopSignal.isStopping { return .stopping }
-        guard hasLeaderWithMajority else { return .noLeader }
-        do throws(ServiceError) {
-            _ = try await readBarrier(
-                .stale(ageMillisecondsMax: Self.readyAgeMillisecondsMax),
-                timeoutMilliseconds: Self.readyWaitMilliseconds)
-            return nil
-        } catch {
-            return hasLeaderWithMajority ? .catchingUp : .noLeader
-        }
+        if let reason = membership.unreadiness { return reason }
+        // A node that cannot confirm its state in time is examined further below.
+        let recent = try? await readBarrier(
+            .stale(ageMillisecondsMax: Self.readyAgeMillisecondsMax), timeoutMilliseconds: Self.readyWaitMilliseconds)
+        if recent != nil { return nil }
+        // Load and slow disks delay all nodes at once, so clients gain nothing from avoiding one that is only busy.
+        // This fails only on a removed node.
+        let last = try? await readBarrier(.stale(ageMillisecondsMax: nil), timeoutMilliseconds: 0)
+        let membership = membership
+        let isRecent = last?.ageMilliseconds ?? .max <= Self.busyAgeMillisecondsMax
+        let isBusy = isRecent && membership.isWorking(NodeID(context.nodeID)) == true
+        return membership.unreadiness ?? (isBusy ? nil : .catchingUp)
     }
 
-    private var hasLeaderWithMajority: Bool {
-        MembershipState(node.status, tickMilliseconds: context.tickMilliseconds).health.state != .unavailable
+    private var membership: MembershipState {
+        MembershipState(node.status, tickMilliseconds: context.tickMilliseconds)
     }
+
+    var health: ClusterHealth { membership.health }
 
     func status() async -> NodeStatus {
         // Read the applied index first, so that the commit index read afterwards is never lower.
@@ -49,6 +55,8 @@ extension ReplicatedMemoryService {
         status.health = membership.health
         status.webhookAttempts = context.webhooks.current
         status.storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
+        status.resources = ResourceLimits().report
+        status.queuedWrites = admission.waitingCount
         status.transport = await context.certificates.report(context.transport, core.configuration)
         status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
         status.models = store.modelState()
@@ -64,8 +72,7 @@ extension ReplicatedMemoryService {
     func metricsText() async -> String {
         let storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
         let tls = await context.certificates.metricsText(context.transport, node.status.configuration)
-        // The other metrics must be served even if the store cannot be read.
-        let oldest = try? await read { (reader) throws(StoreError) in try reader.oldestRetained() }
+        let oldest = await readIfPossible { (reader) throws(StoreError) in try reader.oldestRetained() }
         let retention = HealthMetrics.text(
             oldest, store.evictions(), nowNanoseconds: context.clock.wallNanoseconds(), nodeID: context.nodeID)
         return ClusterMetrics.text(

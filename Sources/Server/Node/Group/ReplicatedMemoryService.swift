@@ -18,6 +18,7 @@ final class ReplicatedMemoryService: MemoryService {
     let touches: TouchQueue
     let context: NodeContext
     let reserve: SpaceReserve
+    let admission: WriteAdmission
     private let stateAge = StateAge()
     private let lastRecallPeriod = Atomic<UInt64>(0)
     /// The applied index at the first recall of `lastRecallPeriod`.
@@ -33,6 +34,8 @@ final class ReplicatedMemoryService: MemoryService {
     /// How long a stale read with an age limit waits for a quorum. It is short because the caller asked for low
     /// latency.
     private static let staleWaitNanoseconds: UInt64 = 1_000_000_000
+    /// How long a background quorum check may take. No caller waits for it, so it outlasts a backlog.
+    private static let refreshWaitNanoseconds: UInt64 = 5_000_000_000
 
     init(node: RaftNode, store: MemoryStore, readers: ReadScheduler, context: NodeContext) {
         self.node = node
@@ -40,19 +43,25 @@ final class ReplicatedMemoryService: MemoryService {
         self.readers = readers
         self.context = context
         self.reserve = SpaceReserve(budget: context.storage.budget, store: store, gauges: node.gauges)
+        self.admission = WriteAdmission(node: node, tickMilliseconds: context.tickMilliseconds)
         self.touches = TouchQueue(clock: context.clock) { [node] command, done in
             node.propose(command, timeoutNanoseconds: 2_000_000_000) { _ in done() }
         }
     }
 
+    func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
+        try await submit(
+            envelope, timeoutMilliseconds: timeoutMilliseconds, waitMilliseconds: timeoutMilliseconds, client: nil)
+    }
+
     func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
     ) async throws(ServiceError) -> Committed {
         try requireMembership()
-        var deadline = deadline(timeoutMilliseconds)
+        let end = ContinuousClock.now + .milliseconds(waitMilliseconds)
         let level =
             envelope.options == nil && envelope.leases.isEmpty ? envelope.command.featureLevel : envelope.featureLevel
-        try await waitForLevel(level, until: deadline)
+        try await waitForLevel(level, until: deadline(timeoutMilliseconds))
         var envelope = envelope
         // The caller's name is unused below this feature level, and omitting it lets older members decode the entry.
         if store.featureLevel() < FeatureLevel.changeStream { envelope.caller = nil }
@@ -65,11 +74,21 @@ final class ReplicatedMemoryService: MemoryService {
         // Members of earlier feature levels cannot read a command above the ordinary limit.
         let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
         guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
-        let cost = try reserve.admit(envelope, commandBytes: command.count)
-        defer { reserve.release(cost) }
+        // A write that entered the log with little time left would end with an unknown outcome.
+        let turnEnd = end - .milliseconds(timeoutMilliseconds / 2)
+        return try await admission.admit(envelope.command, bytes: command.count, until: turnEnd, for: client) {
+            () async throws(ServiceError) in
+            let cost = try reserve.admit(envelope, commandBytes: command.count)
+            defer { reserve.release(cost) }
+            let left = Int(((end - .now) / .milliseconds(1)).rounded(.up))
+            return try await commit(command, timeoutMilliseconds: min(timeoutMilliseconds, max(0, left)))
+        }
+    }
+
+    private func commit(_ command: [UInt8], timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
         // A second more for each MiB lets a large write cross a slow link. A retry would have to cross it again.
         let extraSeconds = command.count > NodeOptions.ordinaryCommandBytesMax ? command.count >> 20 : 0
-        deadline += UInt64(extraSeconds) * 1_000_000_000
+        let deadline = deadline(timeoutMilliseconds) + UInt64(extraSeconds) * 1_000_000_000
         let timeoutMilliseconds = timeoutMilliseconds + 1_000 * extraSeconds
         let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while true {
@@ -80,8 +99,11 @@ final class ReplicatedMemoryService: MemoryService {
             case .applied(let index, let outcome):
                 return Committed(outcome: try decode(outcome), index: index.rawValue)
             case .unknown:
+                let health = health
+                if health.state == .unavailable { admission.refuseWaiting(.unavailable(reason: health.summary)) }
+                let cause = health.stalled.isEmpty ? "" : ": \(health.summary)"
                 throw .outcomeUnknown(
-                    reason: "the write was not confirmed as committed within \(timeoutMilliseconds) ms")
+                    reason: "the write was not confirmed as committed within \(timeoutMilliseconds) ms\(cause)")
             case .refused(.overloaded):
                 throw .overloaded(reason: "too many writes are waiting for the log")
             case .refused(.tooLarge):
@@ -101,43 +123,17 @@ final class ReplicatedMemoryService: MemoryService {
             case .refused(.noLeader), .refused(.notLeader), .refused(.transferring):
                 // A cancelled task does not sleep, so further retries would busy-loop.
                 guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
-                    throw .unavailable(reason: noLeaderReason())
+                    let error = ServiceError.unavailable(reason: noLeaderReason())
+                    // A caller that gave up early proves nothing for the others.
+                    if giveUp < deadline, !Task.isCancelled { admission.refuseWaiting(error) }
+                    throw error
                 }
                 await pause()
             }
         }
     }
 
-    private func diskFullReason() -> String {
-        let here = node.gauges.current.storage.map { " (this node's: \($0.summary))" } ?? ""
-        return
-            """
-            the leader's disk, or too many of the other nodes' disks, are nearly full: new writes are refused until \
-            space is freed\(here). Removals are refused too. If this lasts, enlarge the volumes that \
-            `mneme cluster status` shows as low, or stop all nodes and restore the leader's directory onto a larger \
-            disk with `mneme restore --from DIR --data-dir NEW`
-            """
-    }
-
-    /// Explains why a read timed out. A full disk can be the cause: a read waits for entries, and a node that is low on
-    /// disk space neither accepts nor applies them.
-    private func readTimeoutReason(within milliseconds: Int) -> String {
-        let status = node.status
-        let late = "the read was not served within \(milliseconds) ms"
-        let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
-        if isBehind, let space = node.gauges.current.storage, space.isLow {
-            return
-                "\(late): this node cannot catch up while its disk is nearly full (\(space.summary)); try another node"
-        }
-        if status.commit < status.lastTermStart,
-            let full = status.peers.first(where: { $0.storageIsLow && !$0.isLearner && $0.match < status.lastTermStart }
-            )
-        {
-            return "\(late): no majority has caught up with this leader, and the disk of node \(full.peer.rawValue) "
-                + "is nearly full"
-        }
-        return "no majority confirmed the read within \(milliseconds) ms"
-    }
+    func isApplyHung() -> Bool { node.status.isApplyHung }
 
     func featureLevel() -> UInt16 { store.featureLevel() }
 
@@ -219,7 +215,7 @@ final class ReplicatedMemoryService: MemoryService {
 
     private func refresh() {
         let begun = context.clock.monotonicNanoseconds()
-        node.readBarrier(timeoutNanoseconds: Self.staleWaitNanoseconds) { [stateAge] result in
+        node.readBarrier(timeoutNanoseconds: Self.refreshWaitNanoseconds) { [stateAge] result in
             if case .ready = result {
                 stateAge.confirmed(asOfNanoseconds: begun)
             } else {
@@ -364,30 +360,5 @@ final class ReplicatedMemoryService: MemoryService {
     /// Sleeps before a retry. Cancellation only shortens the sleep, because the callers check their own deadline.
     private func pause() async {
         do { try await Task.sleep(nanoseconds: Self.retryNanoseconds) } catch { return }
-    }
-
-    private func noLeaderReason() -> String {
-        let status = node.status
-        if status.role == .leader { return "this node is the leader but has lost contact with a majority" }
-        let configuration = status.configuration
-        guard !configuration.isNone else {
-            return "node \(context.nodeID) is joining a cluster and has not heard from the leader yet"
-        }
-        // Until the log records the incarnations (data directory IDs) of a majority, an election needs every member's
-        // vote.
-        guard configuration.hasQuorum(of: { configuration.member($0)?.incarnation != 0 }) else {
-            let initialMembers = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
-            return
-                """
-                no leader is known yet: a new cluster starts only when all its initial members are running and can \
-                reach each other; a majority is not enough. The initial members are \(initialMembers)
-                """
-        }
-        let voters = configuration.voters.count
-        return
-            """
-            no leader is known in term \(status.term.rawValue): node \(context.nodeID) is \(status.role.rawValue), and \
-            an election needs \(voters / 2 + 1) of \(voters) voters that can reach each other
-            """
     }
 }

@@ -66,6 +66,7 @@ extension MembershipState {
                 Progress(
                     id: $0.peer.rawValue, matchIndex: $0.match.rawValue,
                     silentMilliseconds: UInt64(max(0, $0.silentTicks)) * tickMilliseconds)
-            }, silent: core.silentMembers, sites: sites)
+            }, silent: core.silentMembers, stalled: core.stalledMembers,
+            ownStall: core.stall ?? core.stalledMembers.first { $0.id == core.nodeID }?.cause, sites: sites)
     }
 }

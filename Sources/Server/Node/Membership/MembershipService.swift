@@ -14,6 +14,8 @@ struct MembershipService: ClusterService {
     private static let decisionMilliseconds: UInt64 = 10_000
     /// How long a change is retried after a transient refusal, such as during an election or another change.
     private static let retryMilliseconds: UInt64 = 5_000
+    /// How long a change waits for a voter that is late. By then the voter is stalled, and the refusal can name it.
+    private static let lateVoterMilliseconds: UInt64 = 8_000
     /// How often an unsuccessful leadership transfer is requested again. It is longer than a typical election.
     private static let transferRepeatMilliseconds: UInt64 = 1_500
 
@@ -70,8 +72,12 @@ struct MembershipService: ClusterService {
                     )
                 }
             }
-            guard Self.isTransient(refusal), backend.nowMilliseconds() < retryUntil, !Task.isCancelled else {
-                throw Self.clusterRefusal(refusal)
+            // A voter that is late with an entry soon either stores it or is reported as stalled.
+            let state = await backend.membershipState()
+            let isUnexplained = refusal == .quorumUnreachable && state.hasWorkingQuorum(after: resolved.change)
+            let end = isUnexplained ? begun + Self.lateVoterMilliseconds : retryUntil
+            guard Self.isTransient(refusal) || isUnexplained, backend.nowMilliseconds() < end, !Task.isCancelled else {
+                throw Self.clusterRefusal(refusal, faults: state.health.faults)
             }
             await backend.pause()
         }
@@ -195,7 +201,7 @@ struct MembershipService: ClusterService {
         }
     }
 
-    static func clusterRefusal(_ reason: RefusalReason) -> ClusterRefusal {
+    static func clusterRefusal(_ reason: RefusalReason, faults: [String] = []) -> ClusterRefusal {
         switch reason {
         case .noLeader, .notLeader: .unavailable("no leader is known, so the change cannot be made")
         case .transferring: .unavailable("a leadership transfer is in progress; retry shortly")
@@ -205,8 +211,8 @@ struct MembershipService: ClusterService {
         case .quorumUnreachable:
             .unavailable(
                 """
-                too few voters of the new configuration are responding, so the change would make the cluster \
-                unavailable; bring them back first, or make a smaller change
+                too few voters of the new configuration are responding and storing entries, so the change would make \
+                the cluster unavailable; \(faults.map { $0 + "; " }.joined())bring them back first, or make a smaller change
                 """
             )
         case .changeUnderWay:

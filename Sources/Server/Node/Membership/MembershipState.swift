@@ -18,10 +18,33 @@ struct MembershipState: Hashable, Sendable {
     var progress: [Progress]
     /// The members that do not respond to the leader, or nil if this node does not know them.
     var silent: [NodeID]?
+    /// The members that respond to the leader, but are not working.
+    var stalled: [StalledMember] = []
+    /// What keeps this node from working, by its own account or the leader's.
+    var ownStall: Stall?
     var sites = Sites()
+
+    /// Returns nil if this node does not know.
+    func isWorking(_ id: NodeID) -> Bool? {
+        silent.map { !$0.contains(id) && !stalled.contains { $0.id == id } }
+    }
+
+    /// Returns false if members that are known not to be working would leave no quorum after the change.
+    func hasWorkingQuorum(after change: MembershipChange) -> Bool {
+        // A change that is no longer valid has no quorum either.
+        let next = try? configuration.applying(change)
+        return next?.hasQuorum { isWorking($0) != false } ?? false
+    }
+
+    /// Why this node cannot serve clients, as far as the members' states tell.
+    var unreadiness: Unreadiness? {
+        if availability.state == .unavailable { return .noLeader }
+        return ownStall == nil ? nil : .catchingUp
+    }
 
     var health: ClusterHealth {
         var health = availability
+        health.ownStall = ownStall.map { "\($0)" }
         health.zoneWarning = NodeSite.zoneWarning(voters: configuration.voters.map { sites[$0.rawValue] })
         return health
     }
@@ -32,14 +55,22 @@ struct MembershipState: Hashable, Sendable {
         guard let silent = silent?.filter(configuration.isMember), !voters.isEmpty else {
             return ClusterHealth(.unknown, voters: voters.count)
         }
-        func alive(_ set: [NodeID]) -> Int { set.count { !silent.contains($0) } }
-        func spare(_ set: [NodeID]) -> Int { set.isEmpty ? .max : alive(set) - (set.count / 2 + 1) }
+        let stalled = stalled.filter { configuration.isMember($0.id) }.sorted { $0.id < $1.id }
+        var health = ClusterHealth(.unavailable, voters: voters.count)
+        health.stalled = stalled.map { .init(id: $0.id.rawValue, cause: "\($0.cause)", symptom: $0.cause.symptom) }
+        // A voter that only fails to apply entries is no spare, but still helps to commit them.
+        let canCommit = configuration.hasQuorum { id in
+            !silent.contains(id) && !stalled.contains { $0.id == id && $0.cause != .apply }
+        }
+        func working(_ set: [NodeID]) -> Int { set.count { isWorking($0) == true } }
+        func spare(_ set: [NodeID]) -> Int { set.isEmpty ? .max : working(set) - (set.count / 2 + 1) }
+        health.silent = silent.map(\.rawValue)
+        guard canCommit, working(voters + configuration.outgoing) > 0 else { return health }
+        health.state = silent.isEmpty && stalled.isEmpty ? .healthy : .degraded
         // During a joint change, both the old and the new voters need a majority.
         let tolerated = min(spare(voters), spare(configuration.outgoing))
-        guard tolerated >= 0 else { return ClusterHealth(.unavailable, voters: voters.count) }
-        return ClusterHealth(
-            silent.isEmpty ? .healthy : .degraded, voters: voters.count, silent: silent.map(\.rawValue),
-            margin: .init(votersAlive: alive(voters), failuresTolerated: tolerated))
+        health.margin = .init(votersAlive: working(voters), failuresTolerated: max(0, tolerated))
+        return health
     }
 
     func view(clusterName: String, nodeID: UInt64) -> MembershipView {
@@ -55,7 +86,7 @@ struct MembershipState: Hashable, Sendable {
         var view = MembershipView.Member(
             id: id, address: member.address, role: configuration.role(member), priority: member.priority,
             incarnation: member.incarnation)
-        view.isAlive = silent.map { !$0.contains(member.id) }
+        view.isAlive = isWorking(member.id)
         view.site = sites[id]
         if view.role == .joining { view.replaces = member.replaces?.rawValue }
         if let known = progress.first(where: { $0.id == id }) {

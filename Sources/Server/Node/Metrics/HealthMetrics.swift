@@ -29,11 +29,14 @@ enum HealthMetrics {
         gauge(
             "clock_offset_seconds", "How far this machine's clock is ahead of the cluster's.",
             Double(status.clock.errorMilliseconds) / 1_000)
+        gauge(
+            "cluster_available", "1 while this node knows a leader that can commit writes.",
+            status.health.state == .unavailable ? 0 : 1)
         if let margin = status.health.margin {
-            gauge("cluster_voters_alive", "Voters that respond to the leader.", Double(margin.votersAlive))
+            gauge("cluster_voters_alive", "Voters that are working.", Double(margin.votersAlive))
             gauge("cluster_failures_tolerated", "How many more voters may fail.", Double(margin.failuresTolerated))
         }
-        text.family("mneme_cluster_member_alive", .gauge, "1 while the member responds to the leader.")
+        text.family("mneme_cluster_member_alive", .gauge, "1 while the member is working.")
         for member in status.members {
             guard let isAlive = member.isAlive else { continue }
             text.sample("mneme_cluster_member_alive", labels: node + [("member", "\(member.id)")], isAlive ? 1 : 0)
@@ -49,6 +52,12 @@ enum HealthMetrics {
         text.family("mneme_raft_log_sync_seconds", .histogram, "Duration of one sync of a log file.")
         text.samples("mneme_raft_log_sync_seconds", labels: node, logSyncs)
         gauge("raft_voters", "Number of voting members.", Double(status.members.count { $0.role == .voter }))
+        gauge("writes_queued", "Large writes that wait to enter the log.", Double(status.queuedWrites))
+        if let resources = status.resources {
+            gauge("cpu_limit_cores", "Cores that the node may use.", resources.cpuLimit)
+            gauge("memory_limit_bytes", "Memory of the container or machine.", Double(resources.memoryLimitBytes))
+            gauge("memory_private_bytes", "Resident memory that no file backs.", Double(resources.privateBytes))
+        }
         ProcessMetrics.write(to: &text)
         return text.string
     }

@@ -46,12 +46,15 @@ enum ProcessMetrics {
         return fields.dropFirst(name + number - 2).first.flatMap { Double($0) }
     }
 
-    private static func words(of path: String) -> [Substring] {
+    private static func words(of path: String) -> [Substring] { text(of: path).split(whereSeparator: \.isWhitespace) }
+
+    /// Returns the start of a file of the kernel, or nothing if it cannot be read.
+    static func text(of path: String) -> String {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return [] }
+        guard descriptor >= 0 else { return "" }
         defer { close(descriptor) }
-        var bytes = [UInt8](repeating: 0, count: 2_048)
-        let count = read(descriptor, &bytes, 2_048)
-        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).split(whereSeparator: \.isWhitespace)
+        var bytes = [UInt8](repeating: 0, count: 8_192)
+        let count = read(descriptor, &bytes, 8_192)
+        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
     }
 }

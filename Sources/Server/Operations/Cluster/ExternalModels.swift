@@ -36,7 +36,8 @@ extension MemoryOperations {
         model.fingerprint = same?.fingerprint ?? model.fingerprint
         model.tag = same?.tag ?? Self.tag(of: model)
         let found = try await submitCounting(.model(.choice(.external(model))), caller, needs: .admin, at: now())
-        return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0))
+        let warning = found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil
+        return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0, warning: warning))
     }
 
     private static func validated(_ requested: ExternalModel) throws(OperationError) -> ExternalModel {
@@ -125,8 +126,7 @@ extension MemoryOperations {
         let (status, health) = (await service.status(), externalModels.map(\.health))
         var refused = 0
         for tag in status.models.external.map(\.tag) {
-            // The other metrics must be served even if the store cannot be read.
-            let count = try? await service.read { (reader) throws(StoreError) in try reader.refusedCount(of: tag) }
+            let count = await service.readIfPossible { (reader) throws(StoreError) in try reader.refusedCount(of: tag) }
             refused += count ?? 0
         }
         let isDown = health.contains { $0.problem != nil }

@@ -7,7 +7,7 @@ public struct ModelChange: Sendable {
     public var tag: String
     /// False if the cluster already uses this model.
     public var isInProgress: Bool
-    /// A warning that lists the members without the model's files, or nil if all have them.
+    /// A warning that lists the members without the model's files, or says that memory may run out.
     public var warning: String?
 }
 
@@ -64,7 +64,20 @@ extension MemoryOperations {
         }
         let found = try await submitCounting(
             .model(.use(UseModelCommand(model: tag))), caller, needs: .admin, at: now())
+        if found.value > 0, let known = KnownModel.tagged(tag),
+            let memory = await memoryWarning(dimension: known.dimension)
+        {
+            warning = warning.map { "\($0); \(memory)" } ?? memory
+        }
         return found.with(ModelChange(tag: tag, isInProgress: found.value > 0, warning: warning))
+    }
+
+    /// Warns if the index of a new model, which is built beside the current one, would come near the memory limit.
+    func memoryWarning(dimension: Int) async -> String? {
+        let status = await service.status()
+        let estimate = await service.readIfPossible { (reader) throws(StoreError) in try reader.estimatedVectorCount() }
+        let count = max(status.vectors?.passages ?? 0, estimate ?? 0)
+        return status.resources?.warning(addingVectors: count, dimension: dimension)
     }
 
     /// Describes the members that lack the model's files, in a fleet those of all shards.

@@ -48,12 +48,13 @@ function member(peer, status) {
   const [isOwn, leads] = [peer.id === status.node_id, peer.id === status.leader_id];
   const heard = leads ? status.leader_state : null;
   const lag = peer.lag_entries ?? (isOwn && status.leader_id !== null ? ownLag(status) : null);
+  const fault = status.health.stalled?.some(({ id }) => id === peer.id) ? 'stalled' : 'silent';
   const contact = peer.last_contact_ms ?? heard?.heard_ms_ago;
   const state = isOwn ? [status.digest, status.applied_index] : heard && [heard.digest_prefix, heard.applied_index];
   return [
     [h('b', {}, `Node ${peer.id}`), isOwn && h('span.note', {}, ' (this one)')],
     leads ? badge('leader', 'accent') : badge(peer.role),
-    peer.alive ? badge('alive', 'good') : peer.alive === false ? badge('silent', 'bad') : badge('unknown'),
+    peer.alive ? badge('alive', 'good') : peer.alive === false ? badge(fault, 'bad') : badge('unknown'),
     peer.address ? h('code', {}, peer.address) : unknown(),
     // A new leader counts from zero for a member that has not answered it yet.
     leads || lag === null || peer.match_index === 0 ? unknown() : counted(lag, 'entry', 'entries'),

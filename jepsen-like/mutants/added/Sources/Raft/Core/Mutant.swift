@@ -253,6 +253,46 @@ public struct Mutant: Sendable, CustomStringConvertible {
             number: 66, name: "takesAnyRun",
             fault: "a data directory that has lost its most recent runs is accepted",
             precedent: "one node restored from an older copy while another was down"),
+        Mutant(
+            number: 171, name: "leavesForNobody",
+            fault: "a slow leader steps down although no voter is faster",
+            precedent: "etcd-io/etcd#7617"),
+        Mutant(
+            number: 172, name: "ignoresDiskTime",
+            fault: "timeouts do not allow for the node's slow disk",
+            precedent: "syncs of 1.1 s on all nodes"),
+        Mutant(
+            number: 173, name: "neverBacksOff",
+            fault: "failed elections do not lengthen the timeout",
+            precedent: "a fast candidate with slow voters"),
+        Mutant(
+            number: 174, name: "ignoresReportedStall",
+            fault: "a follower that reports a stall counts as working",
+            precedent: "followers whose syncs hung"),
+        Mutant(
+            number: 175, name: "changesBesideLateVoter",
+            fault: "a membership change relies on a voter that is not storing entries",
+            precedent: "a sound follower removed beside a hung one"),
+        Mutant(
+            number: 176, name: "prefersSlowVoter",
+            fault: "leadership returns to a preferred voter that is still slow",
+            precedent: "syncs of 700 ms in the preferred region"),
+        Mutant(
+            number: 177, name: "pauseNeverGrows",
+            fault: "a node that keeps resigning always pauses equally long",
+            precedent: "a disk that stalls under the load of a leader"),
+        Mutant(
+            number: 178, name: "handsOverToEqual",
+            fault: "a leader with a slow apply hands over to a voter that is as slow",
+            precedent: "elections during a parallel import"),
+        Mutant(
+            number: 179, name: "countsVoterBehind",
+            fault: "a voter that waits for a snapshot counts as working",
+            precedent: "a snapshot over a slow link"),
+        Mutant(
+            number: 180, name: "preVotesWhileVoting",
+            fault: "a pre-vote is granted while a vote is being written",
+            precedent: "two fast nodes with slow voters"),
     ]
 }
 
@@ -316,6 +356,16 @@ extension Mutant {
     public static var raisesLevelAlone: Bool { chosen == 61 }
     public static var passesOverProof: Bool { chosen == 65 }
     public static var takesAnyRun: Bool { chosen == 66 }
+    public static var leavesForNobody: Bool { chosen == 171 }
+    public static var ignoresDiskTime: Bool { chosen == 172 }
+    public static var neverBacksOff: Bool { chosen == 173 }
+    public static var ignoresReportedStall: Bool { chosen == 174 }
+    public static var changesBesideLateVoter: Bool { chosen == 175 }
+    public static var prefersSlowVoter: Bool { chosen == 176 }
+    public static var pauseNeverGrows: Bool { chosen == 177 }
+    public static var handsOverToEqual: Bool { chosen == 178 }
+    public static var countsVoterBehind: Bool { chosen == 179 }
+    public static var preVotesWhileVoting: Bool { chosen == 180 }
     /// Enables the part of the store mutants M62 and M63 (`StoreMutant`) that runs before a command enters the log.
     public static var goesByOwnClock: Bool { chosen == 62 || chosen == 63 }
 }
