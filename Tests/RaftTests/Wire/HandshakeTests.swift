@@ -121,8 +121,8 @@ struct HandshakeTests {
     @Test("an inverted version range and an oversized or non-UTF-8 address are errors that name the field")
     func badFields() {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
-        bytes[11] = 8
-        #expect(throws: WireError.invalidValue(field: "hello.protocolVersionMin", value: 8)) {
+        bytes[11] = 9
+        #expect(throws: WireError.invalidValue(field: "hello.protocolVersionMin", value: 9)) {
             try HandshakeTests.decode(bytes)
         }
         bytes = ControlFrame.hello(HandshakeTests.hello).encode()
