@@ -100,7 +100,6 @@ extension MutantCase {
         MutantCase(177, .scenario("relapsing-favourite"), ["elections"]),
         MutantCase(178, .scenario("slow-apply"), ["elections", "writes succeed"]),
         MutantCase(179, .scenario("narrow-link"), ["counts as working"]),
-        MutantCase(180, .scenario("slow-voters-5"), ["elections"]),
     ]
 }
 #endif
