@@ -127,4 +127,4 @@ def captured_logs(tree: Path) -> list[list[str]]:
             if int(index) == len(entries) + 1:
                 entries.append(entry(text))
         logs.add(tuple(entries))
-    return sorted(map(list, logs), key=lambda entries: (sum(map(len, entries)), entries))
+    return sorted((list(log) for log in logs), key=lambda entries: (sum(map(len, entries)), entries))

@@ -95,7 +95,8 @@ def send_snapshot(cluster: Cluster, sender: int, receiver: int) -> None:
     erased = store(leader, "erased", "text")
     index = metric(leader, "mneme_raft_commit_index")
     call(leader, "POST", f"/api/v2/memories/{erased}/erase", {})
-    until("the log is compacted", lambda: call(leader, "GET", "/cluster/v1/status")["first_index"] > index, SECONDS)
+    status = "/cluster/v1/status"
+    until("the log is compacted", lambda: int(call(leader, "GET", status)["first_index"]) > index, SECONDS)
     sent = metric(leader, "mneme_raft_snapshots_sent_total")
     cluster.restart(receiver)
     wait_until_ready(cluster)
