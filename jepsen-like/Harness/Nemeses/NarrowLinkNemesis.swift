@@ -34,7 +34,7 @@ struct NarrowLinkNemesis: Nemesis {
         await proxy.set(links, rule)
         return InjectedFault(nodes: [follower], detail: bed.serving(except: [follower])) {
             let evidence = await Self.watch(Link(leader, follower), after: before, beyond: first, mneme, proxy)
-            await proxy.resetAndHeal(links)
+            await proxy.set(links, .open)
             return evidence
         }
     }
