@@ -125,7 +125,8 @@ struct KernelTests {
             }
             var vector = [Float](repeating: 0, count: 384)
             kernels.table.mean_unit(left, 3, 384, &vector)
-            #expect(abs(vector.reduce(0) { $0 + Double($1) * Double($1) } - 1) < 1e-6)
+            let squaredLength = vector.map { Double($0) }.reduce(0.0) { $0 + $1 * $1 }
+            #expect(abs(squaredLength - 1) < 1e-6)
             kernels.table.mean_unit([Float](repeating: 0, count: 384), 1, 384, &vector)
             #expect(vector.allSatisfy { $0 == 0 })
         }
