@@ -30,12 +30,12 @@ struct FilesTests {
     @Test(
         "an invalid line is reported with its line number",
         arguments: [
-            ("SHA256:" + digits, "unexpected character 'S'"), ("sha256: " + digits, "unexpected character ' '"),
-            ("sha256 Fingerprint=" + digits, "unexpected character 's'"),
+            ("SHA256:\(digits)", "unexpected character 'S'"), ("sha256: \(digits)", "unexpected character ' '"),
+            ("sha256 Fingerprint=\(digits)", "unexpected character 's'"),
             (String(digits.prefix(63)), "expected 64 hex chars (optionally with `:` separators), got 63"),
-            (digits + "00", "expected 64 hex chars (optionally with `:` separators), got 66"),
+            ("\(digits)00", "expected 64 hex chars (optionally with `:` separators), got 66"),
             ("sha256:", "expected 64 hex chars (optionally with `:` separators), got 0"),
-            (digits.prefix(32) + "\t" + digits.suffix(32), "unexpected character '\\t'"),
+            ("\(digits.prefix(32))\t\(digits.suffix(32))", "unexpected character '\\t'"),
         ])
     func badLines(_ line: String, _ problem: String) {
         #expect(throws: TLSError.unusable("mTLS allowlist line 3: \(problem)")) {
