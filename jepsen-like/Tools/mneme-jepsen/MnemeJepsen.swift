@@ -12,7 +12,7 @@ struct MnemeJepsen: AsyncParsableCommand {
         abstract: "Run real nodes, inject faults, and check that every guarantee holds.",
         discussion: """
             Examples:
-              mneme-jepsen chaos                                     # nine-minute overall test
+              mneme-jepsen chaos                                     # ten-minute overall test
               mneme-jepsen run --workload bank --faults kill,partition --seconds 30
               mneme-jepsen check history.jsonl                       # check a stored history (JSON lines or EDN)
               mneme-jepsen list                                      # list the workloads and faults
