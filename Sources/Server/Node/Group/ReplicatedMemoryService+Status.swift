@@ -4,10 +4,9 @@ import StateMachine
 
 /// The node's readiness, status and metrics. None of them needs a leader.
 extension ReplicatedMemoryService {
-    /// Probes cause at most about one quorum check in this time, however many there are.
+    /// A ready node has every write that was acknowledged longer ago than this. Probes therefore cause at most about
+    /// one quorum check in this time, however many there are.
     private static let readyAgeMillisecondsMax: UInt64 = 1_000
-    /// A busy node has confirmed its state at least this recently. It spans the usual interval between two probes.
-    private static let busyAgeMillisecondsMax: UInt64 = 20_000
     /// Below one second, which is the default timeout of a Kubernetes probe.
     private static let readyWaitMilliseconds = 800
 
@@ -15,17 +14,14 @@ extension ReplicatedMemoryService {
     func unreadiness() async -> Unreadiness? {
         if context.stopSignal.isStopping { return .stopping }
         if let reason = membership.unreadiness { return reason }
-        // A node that cannot confirm its state in time is examined further below.
-        let recent = try? await readBarrier(
-            .stale(ageMillisecondsMax: Self.readyAgeMillisecondsMax), timeoutMilliseconds: Self.readyWaitMilliseconds)
-        if recent != nil { return nil }
-        // Load and slow disks delay all nodes at once, so clients gain nothing from avoiding one that is only busy.
-        // This fails only on a removed node.
-        let last = try? await readBarrier(.stale(ageMillisecondsMax: nil), timeoutMilliseconds: 0)
-        let membership = membership
-        let isRecent = last?.ageMilliseconds ?? .max <= Self.busyAgeMillisecondsMax
-        let isBusy = isRecent && membership.isWorking(NodeID(context.nodeID)) == true
-        return membership.unreadiness ?? (isBusy ? nil : .catchingUp)
+        do throws(ServiceError) {
+            _ = try await readBarrier(
+                .stale(ageMillisecondsMax: Self.readyAgeMillisecondsMax),
+                timeoutMilliseconds: Self.readyWaitMilliseconds)
+            return nil
+        } catch {
+            return membership.unreadiness ?? .catchingUp
+        }
     }
 
     private var membership: MembershipState {
