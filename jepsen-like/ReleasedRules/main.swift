@@ -40,10 +40,14 @@ func respond(to request: Request) -> Response {
     #if PROBE
     Probe.overrides = request.overrides
     Probe.used = []
+    let restarts = true
     #else
     response.log.entries = supportedEntries(of: response.log)
+    let restarts = false
     #endif
-    do { response.log.digests = try response.log.replay() } catch { response.failure = "\(error)" }
+    do { response.log.digests = try response.log.replay(withRestarts: restarts) } catch {
+        response.failure = "\(error)"
+    }
     #if PROBE
     response.usedOverrides = Probe.used
     #endif

@@ -76,7 +76,7 @@ final class ApplyContext {
     var versionOffset: UInt64 = 0
     /// State machine time of the entry being applied, nanoseconds since 1970.
     var logTime: Int64 = 0
-    /// The proposer's wall-clock time for the entry being applied.
+    /// The proposer's wall-clock time for the entry being applied. A configuration has none, and gets `logTime`.
     private(set) var entryTime: Int64 = 0
 
     init(database: Database, options: StoreOptions) throws(StoreError) {
@@ -157,6 +157,7 @@ final class ApplyContext {
         let outcome: [UInt8]
         var configuration = meta.applied.configuration
         if case .configuration(let level) = entry.kind {
+            entryTime = logTime
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             configuration = try save(configuration: entry.command)
             try migrate(toLevel: level)
@@ -222,9 +223,11 @@ final class ApplyContext {
         vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
         options = envelope.options ?? CommandOptions()
+        // No entry may depend on what an earlier one left here, because a restarted node would lack it.
         defer {
             vectors = nil
             caller = nil
+            options = CommandOptions()
             auth = AuthContext()
         }
         if let credential = envelope.credential { try require(level: credential.featureLevel) }

@@ -20,15 +20,23 @@ struct RecordedLog: Codable {
     }
 
     /// Applies the entries to a new store, and returns this build's digests.
-    func replay() throws -> [String] {
+    /// - Parameter withRestarts: whether to reopen the store before each new level, as an upgrade does, and before the
+    ///   last entry. That must change no digest.
+    func replay(withRestarts: Bool) throws -> [String] {
         let directory = FileManager.default.temporaryDirectory.appendingPathComponent("replay-\(UUID().uuidString)")
-        let store = try MemoryStore.open(directory: directory.path, options: StoreOptions())
+        var store = try MemoryStore.open(directory: directory.path, options: StoreOptions())
         defer {
             store.close()
             // A leftover temporary directory affects no result.
             try? FileManager.default.removeItem(at: directory)
         }
         let digests = try commands.map { command in
+            let raisesLevel = command.kind != .command && command.index > 1
+            if withRestarts, raisesLevel || command.index == entries.count {
+                try store.endTransaction()
+                store.close()
+                store = try MemoryStore.open(directory: directory.path, options: StoreOptions())
+            }
             let outcome = try store.apply([command], mayStayOpen: true)[0]
             return Self.shortHash(of: outcome + store.applied().digest)
         }

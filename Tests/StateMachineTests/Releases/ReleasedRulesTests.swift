@@ -30,7 +30,7 @@ import Testing
         let logs = try logs(level: level)
         try #require(!logs.isEmpty)
         for (number, log) in logs.enumerated() {
-            let digests = try log.replay()
+            let digests = try log.replay(withRestarts: true)
             guard digests != log.digests else { continue }
             let equalCount = zip(digests, log.digests).prefix { $0 == $1 }.count
             let place = try describe(log.commands.dropFirst(equalCount).first)
