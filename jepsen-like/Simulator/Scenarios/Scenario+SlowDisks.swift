@@ -4,7 +4,7 @@ import Raft
 extension Scenario {
     static let slowDisks =
         [3, 5].flatMap { [allSlow(nodes: $0), slowElection(nodes: $0), slowVoters(nodes: $0)] } + [
-            slowApply, hungMembers, hungSpare, slowFavourite, relapsingFavourite,
+            impatientVoter, slowApply, hungMembers, hungSpare, slowFavourite, relapsingFavourite,
         ]
 
     /// Gives a cluster the timeouts of a real one, and a log that is not compacted meanwhile.
@@ -70,6 +70,29 @@ extension Scenario {
                 fixture.expectProgress(on: others, seconds: 3)
             }
         }
+    }
+
+    private static let impatientVoter = Scenario(
+        name: "impatient-voter", purpose: "a fast voter that times out does not depose the winner of a slow election",
+        prepare: realTimeouts(nodes: 5)
+    ) { fixture in
+        let leader = try fixture.leader()
+        let others = fixture.others(than: leader)
+        let candidate = others[0]
+        fixture.slowDisks(of: Array(others.dropLast()), milliseconds: 2_000)
+        fixture.writeSteadily(on: [leader], seconds: 6)
+        fixture.advance(timeouts: 20)
+        // At first, only the candidate reaches a majority.
+        for from in others.dropFirst() { for to in others.dropFirst() where to != from { fixture.cut(from, to) } }
+        let term = fixture.term(of: leader)
+        fixture.cluster.crash(leader, .kill)
+        try fixture.wait("all have been asked for votes", 40) { others.allSatisfy { fixture.term(of: $0) > term } }
+        fixture.heal()
+        // Otherwise the winner's first heartbeat could reach the fast voter before the replies to its pre-vote.
+        fixture.cut(candidate, others[3])
+        // The votes take four timeouts. A wrong pre-vote would take effect right after them.
+        fixture.expectElections(atMost: 0) { fixture.advance(timeouts: 4.6) }
+        if !fixture.isLeader(candidate) { fixture.recordFinding(.liveness, "\(candidate) does not win") }
     }
 
     private static let slowApply = Scenario(

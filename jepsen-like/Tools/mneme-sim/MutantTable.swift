@@ -100,6 +100,7 @@ extension MutantCase {
         MutantCase(177, .scenario("relapsing-favourite"), ["elections"]),
         MutantCase(178, .scenario("slow-apply"), ["elections", "writes succeed"]),
         MutantCase(179, .scenario("narrow-link"), ["counts as working"]),
+        MutantCase(180, .scenario("impatient-voter"), ["elections"]),
     ]
 }
 #endif

@@ -289,6 +289,10 @@ public struct Mutant: Sendable, CustomStringConvertible {
             number: 179, name: "countsVoterBehind",
             fault: "a voter that waits for a snapshot counts as working",
             precedent: "a snapshot over a slow link"),
+        Mutant(
+            number: 180, name: "preVotesWhileVoting",
+            fault: "a pre-vote is granted while a vote is being written",
+            precedent: "two fast nodes with slow voters"),
     ]
 }
 
@@ -361,6 +365,7 @@ extension Mutant {
     public static var pauseNeverGrows: Bool { chosen == 177 }
     public static var handsOverToEqual: Bool { chosen == 178 }
     public static var countsVoterBehind: Bool { chosen == 179 }
+    public static var preVotesWhileVoting: Bool { chosen == 180 }
     /// Enables the part of the store mutants M62 and M63 (`StoreMutant`) that runs before a command enters the log.
     public static var goesByOwnClock: Bool { chosen == 62 || chosen == 63 }
 }
