@@ -13,8 +13,12 @@ import Testing
     }
 
     private func setDisk(_ id: Int, hangs: Bool, _ fixture: ProcessFixture) throws {
+        try setDisk(id, syncMilliseconds: hangs ? 600_000 : 0, fixture)
+    }
+
+    private func setDisk(_ id: Int, syncMilliseconds: Int, _ fixture: ProcessFixture) throws {
         var faults = disk_shim_faults()
-        faults.sync_stall_milliseconds = hangs ? 600_000 : 0
+        faults.sync_stall_milliseconds = numericCast(syncMilliseconds)
         try #require(disk_shim_faults_write("\(fixture.path)/shim\(id)", &faults) == 0)
     }
 
@@ -58,7 +62,7 @@ import Testing
                 says 'mneme_storage_problem.*log_stalled.* 1' get /metrics
                 fails 'problem  *disk  *the log is stalled' mneme doctor
                 says 'this node is behind' get /api/v1/memories -H 'X-Max-Wait-Ms: 300'
-                says catching_up get /readyz
+                says catching_up get '/readyz?allow_busy=true'
                 """, through: 3, fixture)
             #expect(nodes[2].text.contains("the log is stalled"))
 
@@ -74,6 +78,25 @@ import Testing
 
             for id in 2...3 { try setDisk(id, hangs: false, fixture) }
             try await check("soon mneme cluster status --check", through: 3, fixture)
+        }
+    }
+
+    @Test func `a node with a backlog is ready only for a probe that allows it`() async throws {
+        try await ProcessFixture.run { fixture in
+            _ = try start(1, "--checkpoint-bytes 1", folder: "store", fixture)
+            try await check("soon mneme cluster status --check", through: 1, fixture)
+            try setDisk(1, syncMilliseconds: 1_500, fixture)
+            try await check(
+                """
+                backlog() {
+                  get /api/v1/memories --json '{"title": "a", "content": "b"}' -H 'X-Max-Wait-Ms: 100'
+                  says 'backlog.*catching_up' get /readyz && get '/readyz?allow_busy=true' > allowed &&
+                    says '"busy":true' get /cluster/v1/status
+                }
+                soon backlog
+                says '"ok"' cat allowed
+                """, through: 1, fixture)
+            try setDisk(1, hangs: false, fixture)
         }
     }
 

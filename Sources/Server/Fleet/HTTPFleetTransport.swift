@@ -85,7 +85,8 @@ public final class HTTPFleetTransport: FleetTransport {
     /// Runs a readiness check. A refused connection does not mark the node as down, because it fails at once.
     private func probe(_ address: String) {
         health.check(address) { [self] timeout in
-            let request = ShardRequest(method: "GET", target: "/readyz", headers: [], body: [], isRepeatable: true)
+            let request = ShardRequest(
+                method: "GET", target: "/readyz?allow_busy=true", headers: [], body: [], isRepeatable: true)
             let start = ContinuousClock.now
             do { return try await send(request, to: address, until: start + timeout) { true }.status == 503 } catch {
                 health.noteFailure(of: address)

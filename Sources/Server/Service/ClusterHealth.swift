@@ -90,6 +90,12 @@ public enum Unreadiness: String, Sendable, CaseIterable {
     case noLeader = "no_leader"
     case catchingUp = "catching_up"
     case replaced
+    /// The node is working, but a backlog keeps it more than a second behind. Load delays all nodes at once, so a
+    /// prober may choose to accept this.
+    case busy
+
+    /// The name in responses. Released clients know a busy node as one that is catching up.
+    public var reason: String { (self == .busy ? .catchingUp : self).rawValue }
 
     /// The cause and the remedy, for people.
     public var explanation: String {
@@ -99,6 +105,7 @@ public enum Unreadiness: String, Sendable, CaseIterable {
             "this node knows no leader with a majority; start the other nodes, or check their disks and network"
         case .replaced: "the fleet no longer lists this cluster as a shard; use a node of the fleet"
         case .catchingUp: "this node cannot confirm that it has the latest writes yet; use another node until it has"
+        case .busy: "this node is working through a backlog of writes; /readyz?allow_busy=true accepts that"
         }
     }
 }

@@ -40,12 +40,10 @@ struct OverloadNemesis: Nemesis {
         _ requests: [ClientRequest], into namespace: String, beside renewal: ClientRequest, on endpoints: [Endpoint]
     ) async -> JSONValue {
         let read = ClientRequest(method: "GET", target: "/api/v1/memories?namespace=none&limit=1")
+        let probe = ClientRequest(method: "GET", target: "/readyz?allow_busy=true")
         let watchers = [
             ("small reads", 1, Task { await repeating(read, on: endpoints) }),
-            (
-                "readiness probes", 0,
-                Task { await repeating(ClientRequest(method: "GET", target: "/readyz"), on: endpoints) }
-            ),
+            ("readiness probes", 0, Task { await repeating(probe, on: endpoints) }),
             ("lease renewals", 0, Task { await repeating(renewal, on: [endpoints[0]]) }),
         ]
         let began = ContinuousClock.now

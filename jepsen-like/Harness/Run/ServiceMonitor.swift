@@ -43,7 +43,9 @@ struct ServiceMonitor: Sendable {
                 let term = status["term"]
             else { continue }
             let node = JSONValue.string(bed.database.name(of: nodeIndex))
-            bed.recorder.nemesis("health", ["node": node, "state": state, "ready": ready, "term": term])
+            // This is what a load balancer learns from the recommended probe.
+            let isReady = ready == true || status["health"]?["busy"] == true
+            bed.recorder.nemesis("health", ["node": node, "state": state, "ready": .bool(isReady), "term": term])
         }
     }
 }

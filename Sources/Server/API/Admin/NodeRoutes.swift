@@ -78,7 +78,8 @@ enum NodeRoutes {
     private static func document(_ health: ClusterHealth, _ unreadiness: Unreadiness?) -> JSONValue {
         [
             "failures_tolerated": health.margin.map { JSONValue.count($0.failuresTolerated) } ?? .null,
-            "not_ready_reason": .nullable(unreadiness?.rawValue), "ready": .bool(unreadiness == nil),
+            "not_ready_reason": .nullable(unreadiness?.reason), "ready": .bool(unreadiness == nil),
+            "busy": .bool(unreadiness == .busy),
             "silent": .array(health.silent.map { JSONValue.number($0) }), "state": .string(health.state.rawValue),
             "stalled": .array(health.stalled.map(document)), "own_stall": .nullable(health.ownStall),
             "summary": .string(health.summary), "voters": .count(health.voters),
@@ -287,6 +288,7 @@ private enum Shapes {
         "voters_alive": .count.orNull, "failures_tolerated": .count.orNull, "silent": .list(.count), "ready": .flag,
         "zone_warning?": .text.orNull.described("Set if the loss of one zone would leave no majority."),
         "not_ready_reason": .text.orNull,
+        "busy?": .flag.described("Whether only a backlog keeps this node from being ready."),
         "stalled?": .list(["id": .count, "cause": .text.described("`log`, `apply` or `replication`.")]),
         "own_stall?": .text.orNull.described("The cause, if this node is stalled."),
     ]).named("ClusterHealth")

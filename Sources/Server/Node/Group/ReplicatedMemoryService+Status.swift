@@ -7,6 +7,8 @@ extension ReplicatedMemoryService {
     /// A ready node has every write that was acknowledged longer ago than this. Probes therefore cause at most about
     /// one quorum check in this time, however many there are.
     private static let readyAgeMillisecondsMax: UInt64 = 1_000
+    /// A busy node has confirmed its state at least this recently. It spans the usual interval between two probes.
+    private static let busyAgeMillisecondsMax: UInt64 = 20_000
     /// Below one second, which is the default timeout of a Kubernetes probe.
     private static let readyWaitMilliseconds = 800
 
@@ -20,7 +22,10 @@ extension ReplicatedMemoryService {
                 timeoutMilliseconds: Self.readyWaitMilliseconds)
             return nil
         } catch {
-            return membership.unreadiness ?? .catchingUp
+            let membership = membership
+            let isRecent = refreshedAgeMilliseconds() ?? .max <= Self.busyAgeMillisecondsMax
+            let isBusy = isRecent && membership.isWorking(NodeID(context.nodeID)) == true
+            return membership.unreadiness ?? (isBusy ? .busy : .catchingUp)
         }
     }
 

@@ -192,16 +192,15 @@ final class ReplicatedMemoryService: MemoryService {
         }
     }
 
-    /// Serves a stale read. Without an age limit it returns at once, and starts a background quorum check if the last
-    /// one is old. With a limit it waits for one quorum check if the state may be older than the limit.
+    /// Serves a stale read. With an age limit, it waits for one quorum check if the state may be older than that.
     private func stale(
         ageMillisecondsMax bound: UInt64?, _ timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
-        let age = stateAge.age(nowNanoseconds: context.clock.monotonicNanoseconds())
         guard let bound else {
-            if stateAge.shouldRefresh(nowNanoseconds: context.clock.monotonicNanoseconds()) { refresh() }
+            let age = refreshedAgeMilliseconds()
             return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: age)
         }
+        let age = stateAge.age(nowNanoseconds: context.clock.monotonicNanoseconds())
         if let age, age <= bound { return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: age) }
         let begun = context.clock.monotonicNanoseconds()
         let timeout = UInt64(max(0, timeoutMilliseconds)) * 1_000_000
@@ -211,6 +210,14 @@ final class ReplicatedMemoryService: MemoryService {
         let found = stateAge.age(nowNanoseconds: now)
         guard let found, found <= bound else { throw .tooStale(ageMilliseconds: found, ageMillisecondsMax: bound) }
         return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: found)
+    }
+
+    /// Returns the age of the state at once, and starts a background quorum check if the last one is old.
+    func refreshedAgeMilliseconds() -> UInt64? {
+        let now = context.clock.monotonicNanoseconds()
+        let age = stateAge.age(nowNanoseconds: now)
+        if stateAge.shouldRefresh(nowNanoseconds: now) { refresh() }
+        return age
     }
 
     private func refresh() {

@@ -149,7 +149,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 30
           readinessProbe:
-            httpGet: {path: /readyz, port: probe}
+            httpGet: {path: "/readyz?allow_busy=true", port: probe}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
