@@ -47,9 +47,10 @@ package final class ShardLocator: Sendable {
             guard let namespaces else { return ("m.cluster = ANY($1)", []) }
             let roots = namespaces.filter { $0.hasSuffix("/**") }.map { String($0.dropLast(3)) }
             let below = roots.indices.map { "OR m.namespace >= $\($0 + 3) || '/' AND m.namespace < $\($0 + 3) || '0'" }
+            let names: any Parameter = (namespaces + roots) as [String]
             return (
                 "m.cluster = ANY($1) AND (m.namespace = ANY($2) \(below.joined(separator: " ")))",
-                [namespaces + roots] + roots.map { $0 as any Parameter }
+                [names] + roots.map { $0 as any Parameter }
             )
         }
     }
