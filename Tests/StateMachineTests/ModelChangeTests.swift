@@ -157,7 +157,8 @@ import Testing
         let exact: [Float] = [0, 1, -2, 0x1p-24, 65_504]
         #expect(VectorBytes.halfBytes(exact) == [0, 0, 0, 0x3c, 0, 0xc0, 1, 0, 0xff, 0x7b])
         #expect(VectorBytes.roundedToHalves(exact + [.nan, .infinity]) == exact + [0, 65_504])
-        #expect(VectorBytes.roundedToHalves([1 + 0x1p-11, 1 + 0x3p-11]) == [1, 1 + 0x1p-9], "ties go to even")
+        let ties: [Float] = [0x1.002p0, 0x1.006p0]
+        #expect(VectorBytes.roundedToHalves(ties) == [1, 0x1.008p0], "ties go to even")
         let vector = (0..<384).map { Float($0 * 7_919 % 2_001 - 1_000) / 11_311 }
         for (value, rounded) in zip(vector, VectorBytes.roundedToHalves(vector)) {
             #expect(abs(value - rounded) <= abs(value) / 2_000)

@@ -73,7 +73,8 @@ struct HandshakeTests {
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
         let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [8, 0, 3, 0] + HandshakeTests.cluster
-        let tail: [UInt8] = [1] + zeros + [2] + zeros + [77] + zeros + [17, 0] + Array("host.example:7001".utf8)
+        let fields: [[UInt8]] = [[1], zeros, [2], zeros, [77], zeros, [17, 0], Array("host.example:7001".utf8)]
+        let tail = Array(fields.joined())
         let run = [5] + zeros + [6] + zeros
         let claim: [UInt8] = [8, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]
         let expected: [UInt8] = head + tail + run + claim

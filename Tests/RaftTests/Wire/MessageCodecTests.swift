@@ -34,9 +34,10 @@ struct MessageCodecTests {
             body: .voteRequest(
                 VoteRequest(last: LogPosition(index: LogIndex(5), term: Term(0x0607)), isTransfer: true)))
         let zeros = [UInt8](repeating: 0, count: 7)
-        let start: [UInt8] = [3, 7] + [1] + zeros + [3, 2] + zeros.dropLast()
-        let header: [UInt8] = start + [4] + zeros + [8, 9] + zeros.dropLast()
-        let expected: [UInt8] = header + [5] + zeros + [7, 6] + zeros.dropLast() + [1]
+        let six = Array(zeros.dropLast())
+        let header: [[UInt8]] = [[3, 7], [1], zeros, [3, 2], six, [4], zeros, [8, 9], six]
+        let body: [[UInt8]] = [[5], zeros, [7, 6], six, [1]]
+        let expected = Array((header + body).joined())
         #expect(try MessageCodec.encode(message) == expected)
     }
 
