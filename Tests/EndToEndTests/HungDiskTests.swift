@@ -51,7 +51,7 @@ import Testing
             try setDisk(3, hangs: true, fixture)
             try await check(
                 """
-                mneme store -T first -c text
+                fails 'too few voters of the new configuration' mneme cluster remove 2
                 soon fails 'degraded: node 3 is not completing writes to its log' mneme cluster status --check
                 fails 'node 3 is not completing' mneme cluster remove 2 --timeout 3
                 says 'mneme_cluster_failures_tolerated.* 0' get /metrics
@@ -62,6 +62,7 @@ import Testing
                 says 'mneme_storage_problem.*log_stalled.* 1' get /metrics
                 fails 'problem  *disk  *the log is stalled' mneme doctor
                 says 'this node is behind' get /api/v1/memories -H 'X-Max-Wait-Ms: 300'
+                says 'disk is stalled, and nothing was written' get /api/v1/forget --json '{"namespace": "n"}'
                 says catching_up get '/readyz?allow_busy=true'
                 """, through: 3, fixture)
             #expect(nodes[2].text.contains("the log is stalled"))
@@ -78,6 +79,22 @@ import Testing
 
             for id in 2...3 { try setDisk(id, hangs: false, fixture) }
             try await check("soon mneme cluster status --check", through: 3, fixture)
+        }
+    }
+
+    @Test func `small forgets do not wait for each other's syncs`() async throws {
+        try await ProcessFixture.run { fixture in
+            _ = try start(1, "--election-timeout-ms 10000", folder: "log", fixture)
+            try await check("soon mneme store -T first -c text", through: 1, fixture)
+            try setDisk(1, hangs: true, fixture)
+            try await check(
+                """
+                for number in {1..10}; do
+                  get /api/v1/forget --json '{"namespace": "n"}' -H 'X-Max-Wait-Ms: 2000' > response$number &
+                done
+                wait
+                for number in {1..10}; do says 'outcome unknown' cat response$number; done
+                """, through: 1, fixture)
         }
     }
 

@@ -69,7 +69,7 @@ enum NodeChecks {
                 .node, "the node was removed from its cluster", "stop it; to add it again, run mneme serve --join")
         }
         guard !report.isStorageStalled else {
-            return .problem(.node, "the node is stalled, so /readyz fails", "send its clients to the other nodes")
+            return .problem(.node, "the node is stalled, so /readyz fails", "see the finding about its disk")
         }
         if report.unreadiness == "no_leader", ReportedHealth([report])?.stalled.isEmpty == false {
             return .problem(

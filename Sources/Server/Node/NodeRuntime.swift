@@ -301,7 +301,8 @@ struct NodeRuntime {
     ) -> MemoryAPI {
         let membership = MembershipService(
             backend: NodeMembershipBackend(
-                node: node, store: store, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
+                node: node, store: store, clock: clock, tickMilliseconds: configuration.tickMilliseconds,
+                electionTimeoutMilliseconds: configuration.electionTimeoutMilliseconds),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
         let frontService: any MemoryService =
             if let federation { federation.waitingForPeers(service) } else { service }

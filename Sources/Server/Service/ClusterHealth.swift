@@ -102,7 +102,7 @@ public enum Unreadiness: String, Sendable, CaseIterable {
         switch self {
         case .stopping: "this node is stopping; use another node"
         case .noLeader:
-            "this node knows no leader with a majority; start the other nodes, or check their disks and network"
+            "this node knows no leader with a working majority; check that the nodes run, and their disks and network"
         case .replaced: "the fleet no longer lists this cluster as a shard; use a node of the fleet"
         case .catchingUp: "this node cannot confirm that it has the latest writes yet; use another node until it has"
         case .busy: "this node is working through a backlog of writes; /readyz?allow_busy=true accepts that"

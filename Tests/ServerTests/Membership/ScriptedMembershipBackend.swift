@@ -52,6 +52,11 @@ final class ScriptedMembershipBackend: MembershipBackend {
         state.withLock { $0.barriers.isEmpty ? .ready(applied: LogIndex(100)) : $0.barriers.removeFirst() }
     }
 
+    var electionTimeoutMilliseconds: UInt64 { 500 }
+
+    /// A change must go on without its probe. `HungDiskTests` covers a successful one.
+    func writeProbe(timeoutMilliseconds: Int) async -> ProposalResult { .refused(.diskFull) }
+
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult {
         state.withLock { state in
             state.proposed.append(change)

@@ -41,6 +41,7 @@ extension ReplicatedMemoryService {
 
     func noLeaderReason() -> String {
         let status = node.status
+        if let stall = status.stall { return "no leader is known, and this node \(stall.symptom)" }
         if status.role == .leader { return "this node is the leader but has lost contact with a majority" }
         let configuration = status.configuration
         guard !configuration.isNone else {

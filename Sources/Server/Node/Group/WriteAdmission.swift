@@ -11,6 +11,8 @@ struct WriteAdmission: Sendable {
     private static let mediumBytes = 4 << 10
     /// Large writes have their own queue, so that a long memory does not wait behind an import.
     private static let largeBytes = 128 << 10
+    /// A forget or purge may remove many rows or none. It waits for a backlog, but several can share one sync.
+    private static let removalBytes = 16 << 10
     /// Bounds the backlog if the last speed came from commands that are cheap for their size.
     private static let queueBytes = (256 << 10)...(4 << 20)
     private static let lagMillisecondsMax = 1_000
@@ -39,22 +41,23 @@ struct WriteAdmission: Sendable {
         _ command: Command, bytes: Int, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?,
         _ write: () async throws(ServiceError) -> Committed
     ) async throws(ServiceError) -> Committed {
-        let work =
+        let (queue, work) =
             switch command {
-            // These are short, but remove many rows.
-            case .forget, .purge: Self.largeBytes
-            default: bytes
+            case .forget, .purge: (large, Self.removalBytes)
+            default: (bytes < Self.largeBytes ? medium : large, bytes)
             }
         guard work >= Self.mediumBytes else { return try await write() }
-        let queue = work < Self.largeBytes ? medium : large
         var hasWaited = try await queue.enter(work: work, until: deadline)
         defer { queue.leave(work: work) }
-        // The log may also hold writes of other nodes that exceed their shares, or ones whose clients gave up.
-        while queue === large, node.status.applyLagTicks > lagTicksMax {
-            hasWaited = true
-            guard !node.status.isApplyHung else {
-                throw .unavailable(reason: "this node's database is stalled, and nothing was written; try another node")
+        while true {
+            let status = node.status
+            // Each waiting write would otherwise enter the log in turn, and end with an unknown outcome.
+            guard !status.isApplyHung, status.stall != .log else {
+                throw .unavailable(reason: "this node's disk is stalled, and nothing was written; try another node")
             }
+            // The log may also hold writes of other nodes that exceed their shares, or ones whose clients gave up.
+            guard queue === large, status.applyLagTicks > lagTicksMax else { break }
+            hasWaited = true
             guard ContinuousClock.now < deadline else { throw WriteQueue.timeoutError }
             do { try await Task.sleep(for: .milliseconds(10)) } catch { throw WriteQueue.timeoutError }
         }

@@ -5,10 +5,13 @@ import StateMachine
 ///
 /// `NodeMembershipBackend` must only forward calls, because those tests would not cover any logic in it.
 protocol MembershipBackend: Sendable {
+    var electionTimeoutMilliseconds: UInt64 { get }
     func membershipState() async -> MembershipState
     /// Waits until this node has applied every entry that was committed before the call.
     func barrier(timeoutMilliseconds: Int) async -> ReadResult
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult
+    /// Proposes a command without effect.
+    func writeProbe(timeoutMilliseconds: Int) async -> ProposalResult
     func transfer(to target: NodeID?)
     func nowMilliseconds() -> UInt64
     /// Sleeps between two polls. A cancelled task may return early.
@@ -20,6 +23,7 @@ struct NodeMembershipBackend: MembershipBackend {
     let store: MemoryStore
     let clock: any Clock
     let tickMilliseconds: UInt64
+    let electionTimeoutMilliseconds: UInt64
     /// The polling interval: much shorter than an election, and much longer than reading the Raft core's status.
     private static let pauseNanoseconds: UInt64 = 20_000_000
 
@@ -41,6 +45,19 @@ struct NodeMembershipBackend: MembershipBackend {
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult {
         await withCheckedContinuation { continuation in
             node.changeMembership(change, timeoutNanoseconds: Self.nanoseconds(timeoutMilliseconds)) {
+                continuation.resume(returning: $0)
+            }
+        }
+    }
+
+    func writeProbe(timeoutMilliseconds: Int) async -> ProposalResult {
+        // Every release applies a touch, and needs no key for it.
+        let now = store.applied().logTimeNanoseconds
+        let touch = TouchCommand(
+            ids: [], at: Timestamp.text(nanoseconds: now), atNanoseconds: now, shortStepSeconds: 0, midStepSeconds: 0)
+        let command = CommandCodec.encode(CommandEnvelope(timeNanoseconds: now, command: .touch(touch)))
+        return await withCheckedContinuation { continuation in
+            node.propose(command, timeoutNanoseconds: Self.nanoseconds(timeoutMilliseconds)) {
                 continuation.resume(returning: $0)
             }
         }

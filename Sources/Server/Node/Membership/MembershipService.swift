@@ -48,8 +48,9 @@ struct MembershipService: ClusterService {
     private func commit(
         _ plan: MembershipPlan, begun: UInt64
     ) async throws(ClusterRefusal) -> (ResolvedPlan, index: UInt64?) {
-        let deadline = begun + Self.decisionMilliseconds
+        var deadline = begun + Self.decisionMilliseconds
         let retryUntil = begun + Self.retryMilliseconds
+        var hasProbed = false
         while true {
             try await catchUp(deadline: deadline, retryUntil: retryUntil)
             let configuration = await backend.membershipState().configuration
@@ -60,6 +61,12 @@ struct MembershipService: ClusterService {
                 guard problem == .changeUnderWay else { throw .conflict(problem.description) }
                 refusal = .changeUnderWay
             } else {
+                if !hasProbed {
+                    hasProbed = true
+                    let start = backend.nowMilliseconds()
+                    await probeDisks(before: resolved.change)
+                    deadline += backend.nowMilliseconds() - start
+                }
                 switch await backend.change(resolved.change, timeoutMilliseconds: remaining(deadline)) {
                 case .applied(let index, _): return (resolved, index.rawValue)
                 case .refused(let reason): refusal = reason
@@ -79,6 +86,27 @@ struct MembershipService: ClusterService {
             guard Self.isTransient(refusal) || isUnexplained, backend.nowMilliseconds() < end, !Task.isCancelled else {
                 throw Self.clusterRefusal(refusal, faults: state.health.faults)
             }
+            await backend.pause()
+        }
+    }
+
+    /// Gives the members an entry to store, because the leader cannot tell that an idle one has a hung disk. Returns
+    /// when a quorum of the new voters has it, or when the leader would count those that lack it as late.
+    private func probeDisks(before change: MembershipChange) async {
+        let state = await backend.membershipState()
+        // The leader refuses an invalid change.
+        guard let next = try? state.configuration.applying(change) else { return }
+        guard next.voters != state.configuration.voters, state.hasWorkingQuorum(after: change) else { return }
+        let start = backend.nowMilliseconds()
+        // A failed probe must not prevent a change, which may replace the disks that are too full for it.
+        let result = await backend.writeProbe(timeoutMilliseconds: Int(Self.retryMilliseconds))
+        guard case .applied(let index, _) = result else { return }
+        // The leader allows an election timeout or three log writes. Its ticks may lag behind this clock.
+        let now = backend.nowMilliseconds()
+        let end = now + max(backend.electionTimeoutMilliseconds * 3 / 2, 3 * (now - start))
+        while backend.nowMilliseconds() < end, !Task.isCancelled {
+            let stored = await backend.membershipState().progress.filter { $0.matchIndex >= index.rawValue }.map(\.id)
+            if next.hasQuorum(of: { $0.rawValue == nodeID || stored.contains($0.rawValue) }) { return }
             await backend.pause()
         }
     }
@@ -162,10 +190,11 @@ struct MembershipService: ClusterService {
             }
             guard now < deadline, !Task.isCancelled else {
                 let leader = state.leaderID.map { "node \($0) is the leader" } ?? "no leader is known"
+                let faults = state.health.faults.map { "; " + $0 }.joined()
                 throw .timedOut(
                     """
                     leadership did not move\(target.map { " to node \($0)" } ?? "") within \(waitMilliseconds) ms; \
-                    \(leader). The target must be reachable and caught up; retry, or check the member list
+                    \(leader)\(faults). The target must be reachable and caught up; retry, or check the member list
                     """
                 )
             }

@@ -18,8 +18,7 @@ extension MemoryOperations {
         // A membership change is not a store command, so the state machine does not check the caller's key.
         do { try await reauthenticateAfterBarrier(caller) } catch {
             guard case .service(.unavailable(let cause)) = error.reason else { throw error }
-            throw OperationError(
-                .cluster(.unavailable("no majority responded, so the membership cannot be changed: \(cause)")))
+            throw OperationError(.cluster(.unavailable("the membership cannot be changed: \(cause)")))
         }
         try caller.authorize(.admin)
         try await requireResidency(ofNew: plan.add)
