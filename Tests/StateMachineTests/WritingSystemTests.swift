@@ -34,8 +34,10 @@ import Testing
             "garden", "bicycle", "notebook", "harbour", "window", "teapot", "ladder", "orange", "violin", "candle",
         ]
         try test.apply(
-            (0..<1_000).map { number in
-                let content = (0..<8).map { words[(number * 7 + $0 * (number % 9 + 1)) % words.count] }
+            (0..<1_000).map { (number: Int) -> CommandEnvelope in
+                let step: Int = number % 9 + 1
+                let places = stride(from: number * 7, to: Int.max, by: step).prefix(8)
+                let content: [String] = places.map { words[$0 % words.count] }
                 return envelope(.store(storing("other\(number)", content: content.joined(separator: " "))))
             })
         for (number, each) in cases.enumerated() {
