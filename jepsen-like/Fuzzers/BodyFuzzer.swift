@@ -115,7 +115,7 @@ public struct BodyFuzzer: Fuzzer {
         case 4:
             // Duplicate the first member.
             if let first = object.members.first {
-                bytes = Array("{".utf8) + JSONValue.string(first.key).encoded() + Array(":1,".utf8) + bytes.dropFirst()
+                bytes.insert(contentsOf: JSONValue.string(first.key).encoded() + Array(":1,".utf8), at: 1)
             }
         default: break
         }
