@@ -228,19 +228,20 @@ actor OperatorRun {
 
     /// Replaces a silent cluster by any of its backups, by an empty cluster, or by a former one that has come back.
     func replace(_ lost: Cluster) async throws {
-        let isRoot = lost.name == Self.root
+        let name = lost.name
+        let isRoot = name == Self.root
         let helper = present.first { $0.state == .running && (isRoot || $0.name == Self.root) }
-        var backup = backups[lost.name].map(scheduler.pick)
+        var backup = backups[name].map(scheduler.pick)
         if helper != nil, scheduler.chance(percent: 15) { backup = nil }
         guard helper != nil || (isRoot && backup != nil) else { return }
         let address = lost.state == .destroyed && scheduler.chance(percent: 50) ? lost.address : nil
-        let former = isRoot ? nil : running.first { $0.name == lost.name && scheduler.chance(percent: 50) }
-        let cluster = try former ?? create(lost.name, from: backup ?? [], at: address)
+        let former = isRoot ? nil : running.first { $0.name == name && scheduler.chance(percent: 50) }
+        let cluster = try former ?? create(name, from: backup ?? [], at: address)
         let excused = notesLost(with: lost, replacedBy: cluster)
         let answer = await takeIn(
             cluster, "empty", backup == nil && former == nil, through: isRoot && backup != nil ? cluster : helper)
         guard answer.status < 300 else { return stop(cluster, as: .destroyed) }
-        (members[lost.name], cluster.isDismissed) = (cluster, false)
+        (members[name], cluster.isDismissed) = (cluster, false)
         owed.subtract(excused)
     }
 
