@@ -57,7 +57,7 @@ def store(node: Node, title: str, content: str) -> str:
 
 
 def metric(node: Node, name: str) -> float:
-    return float(re.findall(rf"^{name} (\S+)", request(node.port, "GET", "/metrics")[1], re.MULTILINE)[0])
+    return float(re.findall(rf"^{name}\b\S* (\S+)", request(node.port, "GET", "/metrics")[1], re.MULTILINE)[0])
 
 
 def wait_until_ready(cluster: Cluster) -> None:
