@@ -5,8 +5,7 @@
 # usage: jepsen-like/mixed-versions.sh [COMMIT] [options of `mneme drill upgrade`]
 #        jepsen-like/mixed-versions.sh 9b9748a9 --fleet
 #
-# COMMIT is ddd25f7, the first release, when none is given. It needs the repository's history. The
-# earlier build is unoptimised, to save time, and is kept in .build-COMMIT; its checkout is removed.
+# COMMIT is ddd25f7, the first release, when none is given. It needs the repository's history.
 set -euo pipefail
 
 commit=ddd25f7
@@ -20,21 +19,9 @@ if ! [[ -x $mneme ]]; then
     echo "mixed-versions.sh: $mneme is not there; run 'make build' first, or set MNEME to an executable" >&2
     exit 2
 fi
-if ! commit=$(git -C "$root" rev-parse --verify --quiet "$commit^{commit}"); then
-    echo "mixed-versions.sh: no such commit here: fetch the history of the repository first" >&2
-    exit 2
-fi
-
-built=$root/.build-${commit:0:12}
-if ! [[ -x $built/debug/mneme ]]; then
-    tree=$(mktemp -d)
-    trap 'git -C "$root" worktree remove --force "$tree"' EXIT
-    git -C "$root" worktree add --quiet --detach "$tree" "$commit"
-    (cd "$tree" && scripts/packages fetch)
-    swift build --disable-index-store --product mneme --package-path "$tree" --scratch-path "$built"
-fi
+earlier=$("$root/scripts/build-commit" "$commit")
 if [[ $* == --fleet ]]; then
-    python3 -B "$root/Tests/Integration/Recovery/fleet_upgrade.py" "$built/debug/mneme" "$mneme"
+    python3 -B "$root/Tests/Integration/Recovery/fleet_upgrade.py" "$earlier" "$mneme"
 else
-    "$mneme" drill upgrade --from "$built/debug/mneme" "$@"
+    "$mneme" drill upgrade --from "$earlier" "$@"
 fi

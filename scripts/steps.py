@@ -39,6 +39,8 @@ CONTAINERS = Requirement("root, namespaces and micromamba", f"{NAMESPACES.probe}
 PGVECTOR = Requirement("micromamba, or pgvector in POSTGRES_BIN", f'[ -n "$POSTGRES_BIN" ] || {MICROMAMBA.probe}')
 DEBIAN = Requirement("Debian's packages", "command -v dpkg-query")
 HISTORY = Requirement("the repository's history", "git cat-file -e 'ddd25f7^{commit}'")
+AGENT_CLIENTS = Requirement(
+    f"{NAMESPACES.description}, and {HISTORY.description}", f"{NAMESPACES.probe} && {HISTORY.probe}")
 PLATFORMS = "Tests/Integration/Platforms"
 CHROOT = Requirement("root and namespaces on Debian", f"{NAMESPACES.probe} && {DEBIAN.probe}")
 OLDEST_SWIFT = Requirement(
@@ -95,6 +97,7 @@ STEPS = [
     Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, requires=HISTORY),
 
     campaign("mcp-clients"),
+    Step("agent-clients", "Tests/Integration/AgentClients/run", Load.EXCLUSIVE, requires=AGENT_CLIENTS),
     campaign("try-sign-in", requires=DEBIAN),
     Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),
     Step(
