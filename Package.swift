@@ -166,16 +166,35 @@ let commandLine: [Target] = [
         ],
         path: "Sources/CLI/Import"),
     .target(
+        name: "StoreAccess",
+        dependencies: [
+            "APICodec", "Client", "ClusterTools", "Import", "JSON", "MCP", "MnemeCrypto", "PersonalNode", "Posix",
+            "Retry", "TextFormats", nioPosix,
+        ], path: "Sources/CLI/StoreAccess"),
+    .target(
+        name: "Projects",
+        dependencies: [
+            "Client", "ClusterTools", "JSON", "MCP", "MnemeCrypto", "PersonalNode", "Posix", "StoreAccess",
+            "TextFormats",
+        ], path: "Sources/CLI/Projects"),
+    .target(
+        name: "Mining",
+        dependencies: [
+            "ClusterTools", "CZlib", "Import", "JSON", "MnemeCrypto", "PersonalNode", "Posix", "Projects",
+            "StoreAccess", "TextFormats",
+        ], path: "Sources/CLI/Mining"),
+    .target(
         name: "MCPRelay",
         dependencies: [
-            "Client", "ClusterTools", "Import", "JSON", "MCP", "MnemeCrypto", "MnemeHTTPClient", "Operations",
-            "PersonalNode", "Posix", "Retry", "TextFormats", "Version", nioPosix,
+            "Client", "ClusterTools", "Import", "JSON", "MCP", "Mining", "MnemeCrypto", "MnemeHTTPClient",
+            "Operations", "PersonalNode", "Posix", "Projects", "Retry", "StoreAccess", "TextFormats", "Version",
+            nioPosix,
         ], path: "Sources/CLI/MCPRelay"),
     .target(
         name: "LegacyCLI",
         dependencies: [
-            "APICodec", "Client", "ClusterTools", "CZlib", "Import", "JSON", "MCP", "MCPRelay", "MnemeCrypto",
-            "PersonalNode", "Posix", "TextFormats",
+            "APICodec", "Client", "ClusterTools", "Import", "JSON", "MCP", "MCPRelay", "Mining", "MnemeCrypto",
+            "PersonalNode", "Posix", "Projects", "StoreAccess", "TextFormats",
         ], path: "Sources/CLI/LegacyCLI"),
     .target(
         name: "Doctor",
@@ -191,9 +210,9 @@ let commandLine: [Target] = [
         name: "mneme",
         dependencies: [
             "BackupFormat", "Benchmarks", "Client", "ClusterTools", "Doctor", "Drills", "Embedding", "Failpoint",
-            "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "MnemeCrypto", "ModelHub", "Operations",
-            "PersonalNode", "Posix", "Raft", "RaftCore", "RaftTCP", "Server", "StateMachine", "TextFormats", "TLS",
-            "Version", "WebConsole", argumentParser, logging,
+            "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "Mining", "MnemeCrypto", "ModelHub",
+            "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Server", "StateMachine",
+            "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser, logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants),
     .target(
         name: "SharedIndex", dependencies: ["Client", "ClusterTools", "CPostgres", "JSON", "TextFormats"],
@@ -337,10 +356,12 @@ let tests: [Target] = [
     .testTarget(
         name: "MCPRelayTests",
         dependencies: [
-            "Client", "ClusterTools", "HTTPServer", "JSON", "MCP", "MCPRelay", "Posix", "Randomness", "TestSupport",
+            "Client", "ClusterTools", "HTTPServer", "JSON", "MCP", "MCPRelay", "Mining", "Posix", "Projects",
+            "Randomness", "StoreAccess", "TestSupport",
         ]),
     .testTarget(
         name: "MCPTests", dependencies: ["API", "HTTPServer", "JSON", "MCP", "Operations", "Randomness", "TestSupport"]),
+    .testTarget(name: "MiningTests", dependencies: ["JSON", "Mining", "Posix", "Randomness", "TestCertificates"]),
     .testTarget(name: "MnemeCryptoTests", dependencies: ["JSON", "MnemeCrypto", "TextFormats"]),
     .testTarget(
         name: "MnemeHTTPClientTests",

@@ -5,6 +5,7 @@ import MCP
 import Testing
 
 @testable import MCPRelay
+@testable import Projects
 @testable import TestSupport
 
 /// Projects in stores that cannot register them.

@@ -1,3 +1,4 @@
+import Mining
 import Randomness
 import Testing
 
@@ -14,12 +15,14 @@ struct PromptTextTests {
     func `inserted elements go whatever they hold, and typed text stays`(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         func element(_ name: String) -> String { "<\(name) a=\"b\">\(Self.noise(&random, count: 20))</\(name)>\n" }
-        #expect(TypedText.of(element("skill") + element("other"), from: .codex) == "")
-        #expect(TypedText.of(element("new-notice"), from: .claude) == "")
+        #expect(TypedText.of(element("skill") + element("other"), isFromCodex: true) == "")
+        #expect(TypedText.of(element("new-notice"), isFromCodex: false) == "")
         let (markup, typed) = (element("div"), "Fix " + element("system-reminder"))
-        #expect(TypedText.of(markup, from: .claude) == markup)
-        #expect(TypedText.of(markup + "Why?", from: .codex) == markup + "Why?")
-        #expect(TypedText.of(element("system-reminder") + typed + element("task-notification"), from: .claude) == typed)
+        #expect(TypedText.of(markup, isFromCodex: false) == markup)
+        #expect(TypedText.of(markup + "Why?", isFromCodex: true) == markup + "Why?")
+        #expect(
+            TypedText.of(element("system-reminder") + typed + element("task-notification"), isFromCodex: false) == typed
+        )
     }
 
     @Test(arguments: 0..<10 as Range<UInt64>)
@@ -29,7 +32,7 @@ struct PromptTextTests {
         let prose = String(repeating: "Please deploy the shop. ", count: 1 + random.next(below: 50))
         let short = PromptText.withoutPastes(log + prose + "\n```\na\nplain words\nb\n```\n" + log)
         #expect(short.contains(prose) && !short.contains("plain") && short.utf8.count < prose.utf8.count + 200)
-        let any = PromptText.withoutPastes(TypedText.of(Self.noise(&random, count: 5_000), from: .codex))
+        let any = PromptText.withoutPastes(TypedText.of(Self.noise(&random, count: 5_000), isFromCodex: true))
         #expect(any.utf8.count <= PromptText.bytesMax && !any.contains("\u{FFFD}"))
     }
 }

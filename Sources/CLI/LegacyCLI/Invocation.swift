@@ -5,6 +5,8 @@ import Foundation
 import JSON
 import MCPRelay
 import Posix
+import Projects
+import StoreAccess
 import TextFormats
 
 /// One run of a command declared as a `Subcommand`: its parsed arguments, access to its store, and its output.
@@ -180,44 +182,6 @@ struct Invocation: Sendable {
     }
 }
 
-extension JSONValue {
-    /// Reads a field of a response. A missing field reads as empty.
-    func string(_ key: String) -> String { self[key]?.stringValue ?? "" }
-    func integer(_ key: String) -> Int { self[key]?.integerValue ?? 0 }
-    func rows(_ key: String) -> [JSONValue] { self[key]?.arrayValue ?? [] }
-    func texts(_ key: String) -> [String] { rows(key).compactMap(\.stringValue) }
-
-    /// Returns an object with only these fields.
-    func keeping(_ keys: String...) -> JSONValue { keys.reduce([:]) { $0.adding($1, self[$1]) } }
-
-    func removing(_ key: String) -> JSONValue {
-        guard var object = objectValue else { return self }
-        object[key] = nil
-        return .object(object)
-    }
-
-    /// Builds an object from the fields that are not nil.
-    static func present(_ members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
-        members.reduce([:]) { $0.adding($1.key, $1.value) }
-    }
-
-    static func optional(_ text: String?) -> JSONValue? { text.map { .string($0) } }
-
-    /// Returns one line of JSON with these fields first, in this order, followed by all others.
-    func text(inOrder keys: [String]) -> String {
-        let others = objectValue?.members.map(\.key).filter { !keys.contains($0) } ?? []
-        let members = (keys + others).compactMap { key in self[key].map { "\(JSONValue.string(key).text):\($0.text)" } }
-        return "{" + members.joined(separator: ",") + "}"
-    }
-}
-
 extension Comparable {
     func clamped(_ range: ClosedRange<Self>) -> Self { min(max(self, range.lowerBound), range.upperBound) }
-}
-
-enum Now {
-    static var seconds: Int64 { Int64(Date().timeIntervalSince1970) }
-    static var text: String { Timestamp.text(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e6) * 1_000) }
-    /// The time in the format used in file names: `2026-03-09T101500Z`.
-    static var stamp: String { text.prefix(19).filter { $0 != ":" } + "Z" }
 }

@@ -4,6 +4,7 @@ import Foundation
 import MCPRelay
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// Services that the executable provides to the commands that `Program` declares.
 package struct HostContext: Sendable {
@@ -32,19 +33,6 @@ package struct HostContext: Sendable {
         self.connect = connect
         self.localTime = localTime
         self.serve = serve
-    }
-}
-
-/// An error whose description is printed to standard error without a prefix.
-public struct CommandFailure: Error, Sendable, CustomStringConvertible {
-    public var description: String
-    public var code: Int32
-    /// For a usage error: the command and the bare message, which `mneme` prints in its own format.
-    public var usageProblem: (path: [String], message: String)?
-
-    init(_ description: String, code: Int32 = 1) {
-        self.description = description
-        self.code = code
     }
 }
 

@@ -5,6 +5,7 @@ import Import
 import Operations
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// Imports the database named in a v0.6.3 configuration, once. It never writes to that database.
 ///

@@ -1,6 +1,7 @@
 import JSON
 import MCP
 import Operations
+import StoreAccess
 
 /// The prompts that the MCP tools and the curator use on memories.
 extension LanguageModel {

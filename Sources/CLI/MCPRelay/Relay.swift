@@ -4,6 +4,8 @@ import Foundation
 import JSON
 import MCP
 import Posix
+import Projects
+import StoreAccess
 
 /// Serves one MCP session on standard input and output.
 ///

@@ -1,5 +1,6 @@
 import JSON
 import MCP
+import StoreAccess
 
 /// Manages the resource subscriptions of a session. All of them share one position in the cluster's replicated record
 /// of recent changes, so the position stays valid if a node fails.

@@ -2,7 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
-import LegacyCLI
+import StoreAccess
 
 /// `mneme correct` stores a text that supersedes a memory, as the agent tool of that name does.
 struct CorrectSubcommand: AsyncParsableCommand {

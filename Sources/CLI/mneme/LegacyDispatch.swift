@@ -6,6 +6,7 @@ import Operations
 import PersonalNode
 import Posix
 import Server
+import StoreAccess
 
 /// Runs the commands that `LegacyCLI` declares: all of `ai-memory`, and the shared commands of `mneme`.
 enum LegacyDispatch {

@@ -1,7 +1,7 @@
 // The background process that stores a conversation.
 
 import ArgumentParser
-import LegacyCLI
+import Mining
 
 extension MCPCommand {
     /// `mneme mcp capture`: mines a transcript into its project. A hook starts it in the background, because finding the

@@ -6,6 +6,7 @@ import MCP
 import MCPRelay
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// `mneme mcp`: runs the MCP server on standard input and output, or edits an MCP client's configuration.
 struct MCPCommand: ParsableCommand {

@@ -4,10 +4,11 @@ import ArgumentParser
 import ClusterTools
 import Foundation
 import JSON
-import LegacyCLI
 import MCPRelay
+import Mining
 import PersonalNode
 import Posix
+import Projects
 
 extension MCPCommand {
     /// `mneme mcp hook`: handles one lifecycle event of a client. It always exits with 0, because other codes make

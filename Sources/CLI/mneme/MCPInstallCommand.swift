@@ -4,9 +4,9 @@ import ArgumentParser
 import Client
 import ClusterTools
 import Foundation
-import LegacyCLI
 import MCP
 import MCPRelay
+import Mining
 import PersonalNode
 import Posix
 

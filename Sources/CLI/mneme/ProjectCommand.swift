@@ -2,9 +2,9 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
-import MCPRelay
 import Operations
 import Posix
+import Projects
 
 /// `mneme project`: shows the namespace that agents use in a directory, and moves memories between projects.
 struct ProjectCommand: ParsableCommand {

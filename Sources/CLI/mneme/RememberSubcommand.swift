@@ -2,7 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
-import LegacyCLI
+import StoreAccess
 
 /// `mneme remember` stores a bare text, as the agent tool of that name does.
 struct RememberSubcommand: AsyncParsableCommand {

@@ -3,8 +3,8 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
-import LegacyCLI
-import MCPRelay
+import Projects
+import StoreAccess
 
 /// `mneme store` writes one memory and prints the outcome.
 struct StoreSubcommand: AsyncParsableCommand {

@@ -1,6 +1,7 @@
 import APICodec
 import ClusterTools
 import JSON
+import StoreAccess
 
 /// The `agents` and `pending` commands.
 enum AgentCommands {

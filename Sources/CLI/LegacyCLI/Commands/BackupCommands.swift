@@ -5,6 +5,7 @@ import Foundation
 import JSON
 import MCP
 import Posix
+import StoreAccess
 
 /// The `backup` and `restore` commands of `ai-memory`, which use snapshot files with manifests.
 ///

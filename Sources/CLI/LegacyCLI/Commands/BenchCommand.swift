@@ -6,6 +6,7 @@ import JSON
 import MCP
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// The `bench` command: times the seven operations for which v0.6.3 has latency budgets, on a temporary node.
 ///

@@ -4,6 +4,7 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
+import StoreAccess
 
 /// The commands that remove memories: `forget`, `consolidate`, `auto-consolidate`, `gc` and `archive`.
 enum LifecycleCommands {

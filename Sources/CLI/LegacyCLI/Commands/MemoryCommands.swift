@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import JSON
 import Posix
+import StoreAccess
 
 /// The commands that act on one memory or on a pair of memories.
 enum MemoryCommands {

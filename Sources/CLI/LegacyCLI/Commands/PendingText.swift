@@ -1,5 +1,6 @@
 import ClusterTools
 import JSON
+import StoreAccess
 
 /// Describes a row of `GET /api/v1/pending` to the person who decides it. The caller escapes each line.
 enum PendingText {

@@ -2,6 +2,7 @@ import APICodec
 import Client
 import ClusterTools
 import JSON
+import StoreAccess
 
 /// The commands that find and count memories.
 enum QueryCommands {

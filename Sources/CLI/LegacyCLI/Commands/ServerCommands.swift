@@ -5,6 +5,7 @@ import Import
 import MCP
 import MCPRelay
 import Posix
+import StoreAccess
 
 /// The long-running commands of `ai-memory`: `mcp`, `serve` and `sync-daemon`.
 enum ServerCommands {

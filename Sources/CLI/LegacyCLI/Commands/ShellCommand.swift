@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
+import StoreAccess
 
 /// The `shell` command: an interactive prompt that keeps running after errors.
 struct ShellCommand {

@@ -4,8 +4,9 @@ import Foundation
 import Import
 import JSON
 import MCP
-import MCPRelay
 import Posix
+import Projects
+import StoreAccess
 
 /// The commands that move memories in and out: `export`, `import` and `sync`.
 enum TransferCommands {

@@ -4,6 +4,7 @@ import Foundation
 import JSON
 import MCPRelay
 import Posix
+import StoreAccess
 import TextFormats
 
 /// Runs one curator cycle: a language model adds tags and finds contradictions, then memories are merged, forgotten and

@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
+import StoreAccess
 
 /// Applies the curator's changes, and records how to undo each as a memory in `_curator/rollback`.
 ///

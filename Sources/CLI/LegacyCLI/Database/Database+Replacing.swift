@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// Replaces a database's data, keeping the previous data under another name.
 ///

@@ -5,6 +5,7 @@ import Import
 import MCPRelay
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// The database that `--db FILE` names: a store in the directory `FILE.mneme`, with a node that starts and stops on
 /// demand.

@@ -5,6 +5,7 @@ import JSON
 import MCPRelay
 import PersonalNode
 import Posix
+import StoreAccess
 import TextFormats
 
 /// The node settings from `config.toml`, saved as a file in the node's directory.

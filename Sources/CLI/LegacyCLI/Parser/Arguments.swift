@@ -1,4 +1,5 @@
 import ClusterTools
+import StoreAccess
 
 /// Parses a command line with the grammar and the error phrases of v0.6.3.
 ///

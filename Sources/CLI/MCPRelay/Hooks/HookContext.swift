@@ -1,7 +1,9 @@
 import Client
 import JSON
 import MCP
+import Mining
 import Operations
+import StoreAccess
 
 /// Fetches the memories that a hook adds to a conversation, with the tools of the `agent` profile.
 public struct HookContext: Sendable {
@@ -34,7 +36,7 @@ public struct HookContext: Sendable {
 
     /// Returns the memories that are relevant to a prompt.
     public func forPrompt(_ prompt: String) async throws -> Addition {
-        let query = PromptText.withoutPastes(TypedText.of(prompt, from: session.client))
+        let query = PromptText.withoutPastes(TypedText.of(prompt, isFromCodex: session.client == .codex))
         guard query.contains(where: { $0.isLetter || $0.isNumber }) else { return (nil, []) }
         let arguments: JSONValue = [
             "budget_tokens": .count(Self.promptBudgetTokens), "limit": .count(Self.promptMemoriesMax),

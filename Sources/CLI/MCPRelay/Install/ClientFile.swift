@@ -3,6 +3,7 @@ import JSON
 import MnemeCrypto
 import PersonalNode
 import Posix
+import Projects
 import TextFormats
 
 /// Edits an MCP client's configuration file. Only Mneme's entry and hooks change; comments, order and line endings are

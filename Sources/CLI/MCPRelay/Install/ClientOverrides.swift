@@ -1,6 +1,7 @@
 import Foundation
 import JSON
 import Posix
+import Projects
 
 /// Finds the settings with which a client disables Mneme's entry in a directory, or replaces it with another.
 ///

@@ -2,7 +2,7 @@ import JSON
 import Randomness
 import Testing
 
-@testable import LegacyCLI
+@testable import Mining
 
 /// The user's replies, rewinds and inserted text in the sessions of Claude Code and Codex.
 struct TranscriptTests {

@@ -8,24 +8,24 @@ import PersonalNode
 import Posix
 
 /// An error response from a node.
-struct ErrorResponse: Error, CustomStringConvertible {
-    var status: Int
-    var description: String
+package struct ErrorResponse: Error, CustomStringConvertible {
+    package var status: Int
+    package var description: String
 }
 
 /// A client for a store's public API. The store is a cluster, or a local node that is restarted if it has exited.
-struct StoreClient: Sendable {
+package struct StoreClient: Sendable {
     /// The maximum number of rows in one response.
-    static let pageRowsMax = 1_000
+    package static let pageRowsMax = 1_000
     /// The startup timeout, which allows for replaying a long log.
-    static let startTimeout = Duration.seconds(120)
+    package static let startTimeout = Duration.seconds(120)
 
-    let endpoints: [Endpoint]
-    let options: ClientOptions
-    let node: PersonalNode?
+    package let endpoints: [Endpoint]
+    package let options: ClientOptions
+    package let node: PersonalNode?
     private let client: MemoryClient
 
-    init(endpoints: [Endpoint], options: ClientOptions, node: PersonalNode? = nil) {
+    package init(endpoints: [Endpoint], options: ClientOptions, node: PersonalNode? = nil) {
         var options = options
         // An export is a single large response. With only one node, a slow request cannot be retried elsewhere.
         options.limits.responseBytesMax = 1 << 30
@@ -36,15 +36,15 @@ struct StoreClient: Sendable {
         client = MemoryClient(endpoints: endpoints, options: options)
     }
 
-    init(starting node: PersonalNode, options: ClientOptions) async throws(ToolError) {
+    package init(starting node: PersonalNode, options: ClientOptions) async throws(ToolError) {
         try await node.ensureRunning(until: .now + Self.startTimeout)
         self.init(endpoints: [node.directory.endpoint], options: options, node: node)
     }
 
-    var agentID: String { options.agentID ?? "" }
+    package var agentID: String { options.agentID ?? "" }
 
     /// Runs `body` on each shard of a fleet that owns a part of a namespace's subtree, or else once on this store.
-    func onEachShard<Value>(
+    package func onEachShard<Value>(
         within namespace: String? = nil, _ body: (StoreClient) async throws -> Value
     ) async throws -> [Value] {
         guard node == nil else { return [try await body(self)] }
@@ -53,12 +53,12 @@ struct StoreClient: Sendable {
         }
     }
 
-    func undecided() async throws -> [JSONValue] {
+    package func undecided() async throws -> [JSONValue] {
         try await rows("/api/v1/pending", "pending", [("status", "pending")], limit: .max)
     }
 
     /// Returns the most recently archived memories.
-    func archived(namespace: String? = nil, limit: Int, offset: Int = 0) async throws -> [JSONValue] {
+    package func archived(namespace: String? = nil, limit: Int, offset: Int = 0) async throws -> [JSONValue] {
         let (path, query) = ("/api/v1/archive", [("namespace", namespace)])
         if namespace != nil { return try await rows(path, "archived", query, limit: limit, offset: offset) }
         var skipped = 0
@@ -73,7 +73,7 @@ struct StoreClient: Sendable {
     }
 
     /// Returns an export without the records.
-    func export() async throws -> JSONValue {
+    package func export() async throws -> JSONValue {
         Self.joined(exports: try await onEachShard { try await $0.get("/api/v1/export?records=false") })
     }
 
@@ -90,9 +90,11 @@ struct StoreClient: Sendable {
             .adding("format_version", exports.map { $0.integer("format_version") }.max().map(JSONValue.count))
     }
 
-    static func path(_ parent: String, _ id: String) -> String { "/api/v1/\(parent)/" + QueryString.percentEncoded(id) }
+    package static func path(_ parent: String, _ id: String) -> String {
+        "/api/v1/\(parent)/" + QueryString.percentEncoded(id)
+    }
 
-    func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONValue {
+    package func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONValue {
         var text = QueryString()
         for (name, value) in query { text.add(name, value) }
         return try await jsonResponse(to: ClientRequest(method: "GET", target: path + text.text))
@@ -100,7 +102,7 @@ struct StoreClient: Sendable {
 
     /// Sends a write with an idempotency key, so that it takes effect once even if it is retried.
     @discardableResult
-    func send(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws -> JSONValue {
+    package func send(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws -> JSONValue {
         try await jsonResponse(
             to: ClientRequest(
                 method: method, target: path, body: body?.encoded(), idempotencyKey: IdempotencyKey.random()))
@@ -108,14 +110,14 @@ struct StoreClient: Sendable {
 
     /// Updates a memory for a command that cannot go on while the change waits for approval, and returns the memory.
     @discardableResult
-    func update(_ id: String, _ fields: JSONValue) async throws -> JSONValue {
+    package func update(_ id: String, _ fields: JSONValue) async throws -> JSONValue {
         let result = try await send("PUT", Self.path("memories", id), fields)
         guard let pendingID = result["pending_id"]?.stringValue else { return result }
         throw ToolError("the update of \(id) waits for approval as request \(pendingID), and has not been made yet")
     }
 
     /// Returns `memory` and `links` for an id or id prefix, or nil if nothing matches.
-    func find(_ id: String) async throws -> JSONValue? {
+    package func find(_ id: String) async throws -> JSONValue? {
         guard !id.isEmpty else { throw ToolError("id cannot be empty") }
         do { return try await get(Self.path("memories", id)).keeping("links", "memory") } catch let refused
             as ErrorResponse
@@ -126,7 +128,7 @@ struct StoreClient: Sendable {
     }
 
     /// - Parameter requiresFullID: whether to require the full id and reject a prefix.
-    func memory(_ id: String, requiresFullID: Bool = false) async throws -> JSONValue {
+    package func memory(_ id: String, requiresFullID: Bool = false) async throws -> JSONValue {
         guard let memory = try await find(id)?["memory"], !requiresFullID || memory.string("id") == id else {
             throw CommandFailure("not found: \(id)")
         }
@@ -134,7 +136,7 @@ struct StoreClient: Sendable {
     }
 
     /// Fetches up to `limit` rows of a list, across as many pages as necessary.
-    func rows(
+    package func rows(
         _ path: String, _ key: String, _ query: [(String, String?)] = [], limit: Int, offset: Int = 0
     ) async throws -> [JSONValue] {
         var rows = [JSONValue]()
@@ -151,19 +153,19 @@ struct StoreClient: Sendable {
         return rows
     }
 
-    func memories(namespace: String?, tier: String? = nil, limit: Int) async throws -> [JSONValue] {
+    package func memories(namespace: String?, tier: String? = nil, limit: Int) async throws -> [JSONValue] {
         try await rows("/api/v1/memories", "memories", [("namespace", namespace), ("tier", tier)], limit: limit)
     }
 
     /// Imports complete rows with their ids, timestamps and sources. A memory with the same title is replaced and
     /// archived.
-    func importRows(_ export: JSONValue) async throws -> Importer.Report {
+    package func importRows(_ export: JSONValue) async throws -> Importer.Report {
         try await node?.ensureRunning(until: .now + Self.startTimeout)
         return try await Importer(endpoints, onConflict: "replace", options: options).run(export: export)
     }
 
     /// Prints an export. Its records come first, one per line, and are never all in memory.
-    func printExport() async throws {
+    package func printExport() async throws {
         var hasRecords = false
         let exports = try await onEachShard { store -> JSONValue in
             // This read starts the local node or finds one that responds, which the download then uses.
@@ -188,7 +190,7 @@ struct StoreClient: Sendable {
     }
 
     /// Calls an MCP tool, for operations that have no HTTP route.
-    func tool(_ name: String, _ arguments: JSONValue) async throws -> JSONValue {
+    package func tool(_ name: String, _ arguments: JSONValue) async throws -> JSONValue {
         let parameters: JSONValue = ["arguments": arguments, "name": .string("memory_" + name)]
         let reply = try await send(
             "POST", "/mcp", ["id": 1, "jsonrpc": "2.0", "method": "tools/call", "params": parameters])

@@ -1,4 +1,5 @@
 import JSON
+import StoreAccess
 
 /// The links between the records of a Claude Code session, which show what a rewind has abandoned.
 ///

@@ -13,7 +13,7 @@ public enum Destination: Sendable {
     case cluster([Endpoint])
     case personal(PersonalNode)
 
-    var endpoints: [Endpoint] {
+    package var endpoints: [Endpoint] {
         switch self {
         case .cluster(let endpoints): endpoints
         case .personal(let node): [node.directory.endpoint]
@@ -26,7 +26,7 @@ public enum Destination: Sendable {
 /// Each message gets an idempotency key, so it can be resent after any failure and still takes effect only once. Unlike
 /// `MemoryClient`, a link starts the personal node if it is not running, and abandons a call as soon as it is
 /// cancelled.
-actor NodeLink {
+package actor NodeLink {
     private struct Failure: Error {
         var reason: String
         var mayHaveTakenEffect = false
@@ -50,7 +50,7 @@ actor NodeLink {
     private var hasFailed = false
     private var waitsForRestarts = true
 
-    init(_ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities) {
+    package init(_ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities) {
         self.destination = destination
         self.options = options
         var query = QueryString()
@@ -69,18 +69,18 @@ actor NodeLink {
     }
 
     /// Stops waiting for node restarts, because a client that has closed the input expects the process to exit soon.
-    func inputEnded() { waitsForRestarts = false }
+    package func inputEnded() { waitsForRestarts = false }
 
-    func close() async { for connection in connections { await connection.close() } }
+    package func close() async { for connection in connections { await connection.close() } }
 
     /// Returns a client of the same store.
-    func memoryClient() -> MemoryClient { MemoryClient(endpoints: destination.endpoints, options: options) }
+    package func memoryClient() -> MemoryClient { MemoryClient(endpoints: destination.endpoints, options: options) }
 
     /// Sets the default namespace of later calls.
-    func use(project: String?) { self.project = project }
+    package func use(project: String?) { self.project = project }
 
     /// Calls a route of the HTTP API, with POST if there is a body. The body of a refusal is returned as null.
-    func request(_ target: String, _ body: JSONValue? = nil) async throws -> (status: Int, body: JSONValue) {
+    package func request(_ target: String, _ body: JSONValue? = nil) async throws -> (status: Int, body: JSONValue) {
         let request = ClientRequest(
             method: body == nil ? "GET" : "POST", target: target, body: body?.encoded(),
             idempotencyKey: body.map { _ in IdempotencyKey.random() })
@@ -93,7 +93,7 @@ actor NodeLink {
     }
 
     /// Sends a request that the relay itself generates, and returns its result.
-    func call(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
+    package func call(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
         let bytes = RPCMessage.encoded(id: 0, method, parameters)
         let reply = try await JSONValue.parse(send(RPCMessage(parsing: bytes), bytes, as: agentID))
         guard let result = reply["result"] else {
@@ -103,7 +103,8 @@ actor NodeLink {
     }
 
     /// Forwards a message and returns the node's reply unchanged.
-    func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8] {
+    package func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8]
+    {
         let key = IdempotencyKey.random()
         var query = query
         query.add("namespace", project)
@@ -214,5 +215,5 @@ actor NodeLink {
 
 extension JSONValue {
     /// The text of the first content item in a tool result.
-    var toolText: String? { self["content"]?.arrayValue?.first?["text"]?.stringValue }
+    package var toolText: String? { self["content"]?.arrayValue?.first?["text"]?.stringValue }
 }

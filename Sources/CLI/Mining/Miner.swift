@@ -2,20 +2,43 @@ import ClusterTools
 import Foundation
 import Import
 import JSON
-import MCPRelay
 import Posix
+import Projects
+import StoreAccess
 import TextFormats
 
 /// Makes the memories of each conversation match it: creates new parts, updates changed ones, and archives those that
 /// the conversation no longer has. It never changes the text of a memory that someone else wrote or edited.
-final class Miner {
+package final class Miner {
+    package struct Options {
+        let tier: String
+        let expiresAt: String?
+        /// Nil reads every format.
+        package var format: MineFormat?
+        /// Nil uses the default of each format.
+        package var namespace: String?
+        package var messagesMin = 1
+        package var redacts = false
+        package var isDryRun = false
+        /// Whether a hook started this run, and not the user.
+        package var isCapture = false
+
+        package init(tier: String, expiresAt: String?) {
+            self.tier = tier
+            self.expiresAt = expiresAt
+        }
+    }
+
+    /// Returns the store, and the agent to whom new memories belong.
+    package typealias Connect = () async throws -> (store: StoreClient, author: String)
+
     static let shownErrorsMax = 100
     /// The new memories in one request, which is then at most about 1 MiB.
     private static let batchRowsMax = 100
 
     var summary = MineSummary()
-    private let call: Invocation
-    private let tier: String
+    let options: Options
+    private let connect: Connect
     private let filter: CredentialFilter?
     private let progress = ProgressLine()
     private var connection: (store: StoreClient, importer: Importer)?
@@ -30,10 +53,10 @@ final class Miner {
     /// The keys of the pieces that a capture sends, by the id of their memory.
     private var sentKeys: [String: [String]] = [:]
 
-    init(_ call: Invocation, tier: String) throws {
-        filter = call.flag("redact") ? try CredentialFilter() : nil
-        self.call = call
-        self.tier = tier
+    package init(_ options: Options, connect: @escaping Connect) throws {
+        filter = options.redacts ? try CredentialFilter() : nil
+        self.options = options
+        self.connect = connect
     }
 
     func fail(_ message: String) {
@@ -41,11 +64,12 @@ final class Miner {
         if summary.errors <= Self.shownErrorsMax { progress.note("error: " + message) }
     }
 
-    /// Runs `body`, which adds conversations, and then sends the last memories.
-    func run(_ body: () async throws -> Void) async throws {
+    /// Stores the conversations in files, folders and archives.
+    package func run(_ paths: [String]) async throws -> MineSummary {
         defer { progress.finish() }
-        try await body()
+        try await ExportReader(format: options.format, messagesMin: options.messagesMin, into: self).read(paths)
         try await flush()
+        return summary
     }
 
     func add(_ conversation: Conversation) async throws {
@@ -54,9 +78,9 @@ final class Miner {
         summary.conversations += 1
         progress.show("importing conversations")
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
-        let namespace = try await namespace(call["namespace"] ?? conversation.format.defaultNamespace)
+        let namespace = try await namespace(options.namespace ?? conversation.format.defaultNamespace)
         if namespace.ledger != nil { conversation.addOutlines() }
-        if call.host.isCapture {
+        if options.isCapture {
             try await flush()
             let endpoints = try await connected().store.endpoints.map(\.description).sorted()
             deliveries = try DeliveryLog(of: conversation, to: (endpoints + [namespace.name]).joinedLines)
@@ -230,11 +254,11 @@ final class Miner {
 
     private func connected() async throws -> (store: StoreClient, importer: Importer) {
         if let connection { return connection }
-        let store = try await call.collectedStore()
+        let (store, author) = try await connect()
         // With `skip`, a memory that someone stores under the same title during the run is not replaced.
         let opened = (store, Importer(store.endpoints, onConflict: "skip", options: store.options))
         connection = opened
-        author = try await call.importingAgent(in: store)
+        self.author = author
         return opened
     }
 
@@ -243,7 +267,7 @@ final class Miner {
         let namespace = MinedNamespace(name)
         namespaces[name] = namespace
         summary.namespaces.append(name)
-        guard !call.flag("dry-run") else { return namespace }
+        guard !options.isDryRun else { return namespace }
         let store = try await connected().store
         do {
             try await load(namespace, from: store)
@@ -254,7 +278,7 @@ final class Miner {
             }
             progress.note("warning: this key cannot read \(name), so conversations imported earlier are not updated")
         }
-        if CaptureLedger.isKept(in: name), namespace.ledger?.knowsRemovals != true, !call.host.isCapture {
+        if CaptureLedger.isKept(in: name), namespace.ledger?.knowsRemovals != true, !options.isCapture {
             progress.note("warning: a node runs an earlier release, so parts that were removed may be stored again")
         }
         for project in namespace.ledger == nil ? [] : Checkout().possibleNamespaces {
@@ -299,15 +323,16 @@ final class Miner {
     ) async throws -> MinedNamespace.Stored {
         let (now, source) = (Now.text, metadata.string("mined_from"))
         let memory: JSONValue = [
-            "id": .string(UUID().uuidString.lowercased()), "tier": .string(tier), "namespace": .string(namespace),
+            "id": .string(UUID().uuidString.lowercased()), "tier": .string(options.tier),
+            "namespace": .string(namespace),
             "title": .string(title), "content": .string(part.text), "tags": [.string(source)], "priority": 5,
             "confidence": 0.8, "source": .string(source), "updated_at": .string(now),
             "created_at": .string(part.time.map { Timestamp.text($0) } ?? now),
-            "expires_at": .nullable(NodeSettings(call.settings).expiry(for: tier)),
+            "expires_at": .nullable(options.expiresAt),
             "metadata": metadata.adding("agent_id", .optional(author)),
         ]
         if part.time == nil { summary.undated += 1 }
-        if call.flag("dry-run") {
+        if options.isDryRun {
             summary.planned.append([
                 "content_length": .count(part.text.utf8.count), "messages": .count(part.messages),
                 "source": .string(source), "title": .string(title),
@@ -349,8 +374,8 @@ final class Miner {
         _ old: MinedNamespace.Stored, to part: Conversation.Part, titled title: String?, _ metadata: JSONValue
     ) async throws -> MinedNamespace.Stored? {
         let isChanged = old.fingerprint != metadata.string("mined_hash")
-        let isRaised = MemoryInput.tiers.drop { $0 != old.tier }.dropFirst().contains(tier)
-        guard !call.flag("dry-run"), isChanged || isRaised || old.origin != metadata.string("mined_id") else {
+        let isRaised = MemoryInput.tiers.drop { $0 != old.tier }.dropFirst().contains(options.tier)
+        guard !options.isDryRun, isChanged || isRaised || old.origin != metadata.string("mined_id") else {
             summary.unchanged += 1
             return old
         }
@@ -362,7 +387,8 @@ final class Miner {
             $0.adding($1.key, $1.value)
         }
         let fields = JSONValue.present([
-            "content": isChanged ? .string(part.text) : nil, "tier": isRaised ? .string(tier) : nil, "metadata": merged,
+            "content": isChanged ? .string(part.text) : nil, "tier": isRaised ? .string(options.tier) : nil,
+            "metadata": merged,
             "title": .optional(title),
         ])
         do {
@@ -381,7 +407,7 @@ final class Miner {
     }
 
     private func archive(_ old: MinedNamespace.Stored) async throws {
-        guard !call.flag("dry-run") else { return }
+        guard !options.isDryRun else { return }
         do {
             let body: JSONValue = ["ids": [.string(old.id)], "reason": "no longer in the imported conversation"]
             summary.archived += try await connected().store.send("POST", "/api/v1/archive", body).integer("count")

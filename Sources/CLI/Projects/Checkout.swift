@@ -7,7 +7,7 @@ import Posix
 
 /// What a directory and its Git repository say about their project.
 public struct Checkout: Sendable {
-    static let directoryVariables = ["MNEME_PROJECT_DIR", "CLAUDE_PROJECT_DIR"]
+    package static let directoryVariables = ["MNEME_PROJECT_DIR", "CLAUDE_PROJECT_DIR"]
     private static let localClonesMax = 4
     private static let identitiesMax = 8
 
@@ -190,7 +190,7 @@ public struct Checkout: Sendable {
         }
     }
 
-    static let home = resolved(PersonalDirectory.home(ProcessInfo.processInfo.environment))
+    package static let home = resolved(PersonalDirectory.home(ProcessInfo.processInfo.environment))
 
     /// Returns an absolute path without symbolic links.
     public static func resolved(_ path: String, in directory: String = ".") -> String {

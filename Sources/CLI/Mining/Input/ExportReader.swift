@@ -1,5 +1,6 @@
 import JSON
 import Posix
+import StoreAccess
 
 /// Finds the conversations in files, folders and archives, and passes them on one at a time.
 ///

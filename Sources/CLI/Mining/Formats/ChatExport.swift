@@ -1,6 +1,7 @@
 // The conversations in the exports of ChatGPT and Claude.
 
 import JSON
+import StoreAccess
 
 extension MineFormat {
     /// Recognizes a conversation of a chat export.

@@ -2,7 +2,9 @@
 
 import ClusterTools
 import JSON
+import Mining
 import Posix
+import StoreAccess
 
 enum MineCommand {
     private static let formats = MineFormat.allCases.map(\.rawValue).joined(separator: ", ")
@@ -25,10 +27,18 @@ enum MineCommand {
             return format
         }
         let tier = try MemoryInput.validTier(call["tier"] ?? (call.host.isCalledAsAIMemory ? "mid" : "long"))
-        let miner = try Miner(call, tier: tier)
-        let reader = ExportReader(format: format, messagesMin: call.count("min-messages"), into: miner)
-        try await miner.run { try await reader.read(call.arguments.all("path")) }
-        let summary = miner.summary
+        var options = Miner.Options(tier: tier, expiresAt: NodeSettings(call.settings).expiry(for: tier))
+        options.format = format
+        options.namespace = call["namespace"]
+        options.messagesMin = call.count("min-messages")
+        options.redacts = call.flag("redact")
+        options.isDryRun = call.flag("dry-run")
+        options.isCapture = call.host.isCapture
+        let miner = try Miner(options) {
+            let store = try await call.collectedStore()
+            return (store, try await call.importingAgent(in: store))
+        }
+        let summary = try await miner.run(call.arguments.all("path"))
         if summary.conversations > 0 { summary.print(tier: tier, call) }
         guard summary.errors > 0 else { return }
         throw ToolError(
@@ -37,38 +47,8 @@ enum MineCommand {
     }
 }
 
-/// The outcome of `mine`. Every message that was read is either kept or left out for one reason.
-struct MineSummary {
-    var namespaces: [String] = []
-    var conversations = 0
-    var messagesKept = 0
-    var errors = 0
-    var credentials = 0
-    // Numbers of memories.
-    var created = 0
-    var updated = 0
-    var unchanged = 0
-    var archived = 0
-    var edited = 0
-    var undated = 0
-    /// The memories of a dry run.
-    var planned: [JSONValue] = []
-    /// The files that hold no conversation.
-    var otherFiles: [String] = []
-    private var omitted: [Omission: Int] = [:]
-    private var skipped: [Omission: Int] = [:]
-    private var firstExpiry: String?
-
-    mutating func omit(_ reason: Omission, _ messages: Int) { omitted[reason, default: 0] += messages }
-
-    mutating func skip(_ conversation: Conversation, _ reason: Omission) {
-        skipped[reason, default: 0] += 1
-        omit(reason, conversation.messages.count)
-    }
-
-    mutating func noteExpiry(_ time: String?) { firstExpiry = [firstExpiry, time].compactMap { $0 }.min() }
-
-    func print(tier: String, _ call: Invocation) {
+extension MineSummary {
+    fileprivate func print(tier: String, _ call: Invocation) {
         let (namespace, isLegacy) = (namespaces.joined(separator: ", "), call.host.isCalledAsAIMemory)
         let (imported, longEnough) = (created + updated + unchanged, conversations - skipped[.tooShort, default: 0])
         // v0.6.3 does not count short conversations as skipped.

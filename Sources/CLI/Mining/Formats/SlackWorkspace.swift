@@ -1,4 +1,5 @@
 import JSON
+import StoreAccess
 import TextFormats
 
 /// The names in a Slack export, with which it turns one day of a channel into a conversation.

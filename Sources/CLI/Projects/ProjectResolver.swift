@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import MCP
+import StoreAccess
 
 /// A directory's namespace in one store.
 public struct Project: Sendable {
@@ -64,7 +65,7 @@ public struct ProjectResolver: Sendable {
         self.init(NodeLink(destination, options: options, capabilities: ServerCapabilities()))
     }
 
-    init(_ link: NodeLink) { registry = ProjectRegistry(link: link) }
+    package init(_ link: NodeLink) { registry = ProjectRegistry(link: link) }
 
     /// Opens the connection in advance, which a hook does while it waits for Git.
     public func connect() async throws { _ = try await registry.link.request("/livez") }

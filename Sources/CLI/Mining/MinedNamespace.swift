@@ -1,4 +1,5 @@
 import JSON
+import StoreAccess
 import TextFormats
 
 /// What `mine` knows about a namespace: the titles in use, and the memories that earlier runs made. It holds no content.

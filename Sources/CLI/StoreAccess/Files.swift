@@ -5,43 +5,45 @@ import Posix
 import TextFormats
 
 /// File operations whose errors name the file.
-enum Files {
-    static func status(_ path: String) -> stat? {
+package enum Files {
+    package static func status(_ path: String) -> stat? {
         var status = stat()
         return stat(path, &status) == 0 ? status : nil
     }
 
-    static func exists(_ path: String) -> Bool { status(path) != nil }
-    static func isDirectory(_ path: String) -> Bool { status(path).map { $0.st_mode & S_IFMT == S_IFDIR } ?? false }
+    package static func exists(_ path: String) -> Bool { status(path) != nil }
+    package static func isDirectory(_ path: String) -> Bool {
+        status(path).map { $0.st_mode & S_IFMT == S_IFDIR } ?? false
+    }
     /// Returns the parent directory. A leading tilde is literal, as it is for `open`; `URL` alone would expand it.
-    static func parent(_ path: String) -> String {
+    package static func parent(_ path: String) -> String {
         URL(fileURLWithPath: path.hasPrefix("~") ? "./" + path : path).deletingLastPathComponent().path
     }
 
-    static func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
+    package static func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
     /// Returns the canonical path, or nil if the file does not exist.
-    static func real(_ path: String) -> String? {
+    package static func real(_ path: String) -> String? {
         guard let resolved = realpath(path, nil) else { return nil }
         defer { free(resolved) }
         return String(cString: resolved)
     }
 
     /// Returns the sorted names in a directory.
-    static func names(in directory: String) throws(ToolError) -> [String] {
+    package static func names(in directory: String) throws(ToolError) -> [String] {
         do { return try FileManager.default.contentsOfDirectory(atPath: directory).sorted() } catch {
             throw ToolError("cannot list \(directory): \(error.localizedDescription)")
         }
     }
 
-    static func makeDirectories(_ path: String) throws(ToolError) {
+    package static func makeDirectories(_ path: String) throws(ToolError) {
         do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
             throw ToolError("cannot create \(path): \(error.localizedDescription)")
         }
     }
 
     /// Removes a file or directory recursively. A missing path is not an error.
-    static func remove(_ path: String) throws(ToolError) {
+    package static func remove(_ path: String) throws(ToolError) {
         guard exists(path) else { return }
         do { try FileManager.default.removeItem(atPath: path) } catch {
             throw ToolError("cannot remove \(path): \(error.localizedDescription)")
@@ -49,12 +51,12 @@ enum Files {
     }
 
     /// Renames a file and syncs the directory, so that the new name is durable.
-    static func move(_ path: String, to target: String) throws(ToolError) {
+    package static func move(_ path: String, to target: String) throws(ToolError) {
         guard rename(path, target) == 0 else { throw ToolError("move \(path) to \(target)", errno: errno) }
         try sync(parent(target))
     }
 
-    static func sync(_ path: String) throws(ToolError) {
+    package static func sync(_ path: String) throws(ToolError) {
         let descriptor = try opened(path, O_RDONLY)
         defer { close(descriptor) }
         // Some file systems cannot sync a directory.
@@ -62,7 +64,7 @@ enum Files {
     }
 
     /// Writes a file atomically.
-    static func write(_ text: String, to path: String) throws(ToolError) {
+    package static func write(_ text: String, to path: String) throws(ToolError) {
         let draft = "\(parent(path))/.\(getpid()).draft"
         defer { unlink(draft) }
         try put(text, into: draft, O_TRUNC)
@@ -70,7 +72,9 @@ enum Files {
         try move(draft, to: path)
     }
 
-    static func append(_ text: String, to path: String) throws(ToolError) { try put(text, into: path, O_APPEND) }
+    package static func append(_ text: String, to path: String) throws(ToolError) {
+        try put(text, into: path, O_APPEND)
+    }
 
     private static func put(_ text: String, into path: String, _ flags: Int32) throws(ToolError) {
         let descriptor = try opened(path, O_WRONLY | O_CREAT | flags)
@@ -80,14 +84,14 @@ enum Files {
         }
     }
 
-    static func opened(_ path: String, _ flags: Int32) throws(ToolError) -> Int32 {
+    package static func opened(_ path: String, _ flags: Int32) throws(ToolError) -> Int32 {
         let descriptor = open(path, flags | O_CLOEXEC, 0o666)
         guard descriptor >= 0 else { throw ToolError("open \(path)", errno: errno) }
         return descriptor
     }
 
     /// Waits for an exclusive lock on a file, creating the file if necessary. Closing the descriptor releases the lock.
-    static func lock(_ path: String) async throws -> Int32 {
+    package static func lock(_ path: String) async throws -> Int32 {
         let descriptor = try opened(path, O_RDWR | O_CREAT)
         do {
             while flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
@@ -102,7 +106,7 @@ enum Files {
     }
 
     /// Returns the hexadecimal SHA-256 of the concatenated files.
-    static func digest(of paths: [String]) throws(ToolError) -> String {
+    package static func digest(of paths: [String]) throws(ToolError) -> String {
         let hash = SHA256Digest()
         for path in paths {
             let descriptor = try opened(path, O_RDONLY)
@@ -113,7 +117,7 @@ enum Files {
     }
 
     /// Quotes a word for use in a suggested shell command.
-    static func quoted(_ word: String) -> String {
+    package static func quoted(_ word: String) -> String {
         word.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
             ? word : "'" + word.replacing("'", with: "'\\''") + "'"
     }
@@ -133,7 +137,7 @@ package enum Input {
     }
 
     /// - Parameter path: nil reads standard input.
-    static func bytes(of path: String?, bytesMax: Int = bytesMaxDefault) throws(ToolError) -> [UInt8] {
+    package static func bytes(of path: String?, bytesMax: Int = bytesMaxDefault) throws(ToolError) -> [UInt8] {
         var descriptor = STDIN_FILENO
         if let path { descriptor = try Files.opened(path, O_RDONLY) }
         defer { if path != nil { close(descriptor) } }
@@ -147,7 +151,7 @@ package enum Input {
     }
 
     /// Reads the next chunk, or returns nil at the end of the input.
-    static func chunk(of descriptor: Int32, named name: String) throws(ToolError) -> [UInt8]? {
+    package static func chunk(of descriptor: Int32, named name: String) throws(ToolError) -> [UInt8]? {
         var bytesRead = [UInt8](repeating: 0, count: 1 << 16)
         while true {
             let count = read(descriptor, &bytesRead, bytesRead.count)

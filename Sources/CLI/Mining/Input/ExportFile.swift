@@ -2,6 +2,7 @@
 
 import Foundation
 import Posix
+import StoreAccess
 import TextFormats
 
 /// Bytes that are read one chunk at a time.

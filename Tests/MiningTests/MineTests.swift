@@ -5,7 +5,7 @@ import Randomness
 import TestCertificates
 import Testing
 
-@testable import LegacyCLI
+@testable import Mining
 
 /// Tests how `mine` reads each format. `Tests/Integration/CommandLine/mine.sh` tests what it stores.
 struct MineTests {

@@ -1,5 +1,5 @@
 import JSON
-import MCPRelay
+import StoreAccess
 import TextFormats
 
 /// Collects the records of a session of Claude Code or Codex. It keeps what the user and the agent said to each other.
@@ -89,7 +89,7 @@ struct Transcript {
         let role = (record["message"]?["role"] ?? record["type"]) == "assistant" ? "assistant" : "user"
         let blocks = ContentBlocks(content, documents: ["plan"])
         let id = record["forkedFrom"]?["messageUuid"]?.stringValue ?? record.string("uuid")
-        let (typed, omission) = Self.text(of: blocks, by: role, from: .claude)
+        let (typed, omission) = Self.text(of: blocks, by: role, isFromCodex: false)
         let isPrompt = role == "user" && record["message"] != nil && blocks.omission != .tool && !typed.isEmpty
         let place = tree.add(record, isPrompt: isPrompt)
         claudeCode.add(
@@ -109,7 +109,7 @@ struct Transcript {
         guard role == "user" || role == "assistant" else { return codex.omit(.hidden) }
         position += 1
         let blocks = ContentBlocks(item["content"])
-        let (text, omission) = Self.text(of: blocks, by: role, from: .codex)
+        let (text, omission) = Self.text(of: blocks, by: role, isFromCodex: true)
         let hasImage = item.rows("content").contains { $0["type"] == "input_image" }
         if role == "user", !text.isEmpty || hasImage { turns.append(codex.messages.count) }
         // Items have no ids. The length tells a fork's own messages from the later ones of its origin.
@@ -118,9 +118,8 @@ struct Transcript {
     }
 
     /// Returns what was said, and the reason to give if that is nothing.
-    private static func text(of blocks: ContentBlocks, by role: String, from client: AgentClient) -> (String, Omission)
-    {
-        let texts = role == "user" ? blocks.texts.map { TypedText.of($0, from: client) } : blocks.texts
+    private static func text(of blocks: ContentBlocks, by role: String, isFromCodex: Bool) -> (String, Omission) {
+        let texts = role == "user" ? blocks.texts.map { TypedText.of($0, isFromCodex: isFromCodex) } : blocks.texts
         return (texts.joinedLines, texts == blocks.texts ? blocks.omission : .hidden)
     }
 }

@@ -5,7 +5,7 @@ import MnemeCrypto
 import TextFormats
 
 /// The kinds of input. The raw values are those of `--format`.
-enum MineFormat: String, CaseIterable {
+package enum MineFormat: String, CaseIterable {
     case chatgpt, claude, slack
     case claudeCode = "claude-code"
     case codex, markdown
@@ -26,7 +26,7 @@ enum MineFormat: String, CaseIterable {
 }
 
 /// Why a message is not stored. The raw values are keys of the JSON summary.
-enum Omission: String, CaseIterable, Error {
+package enum Omission: String, CaseIterable, Error {
     case tooShort = "too_short"
     case otherBranch = "other_branch"
     case tool, thinking, hidden

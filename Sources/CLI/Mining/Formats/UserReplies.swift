@@ -1,4 +1,6 @@
+import ClusterTools
 import JSON
+import StoreAccess
 import TextFormats
 
 /// Finds what the user said in the results of tools: answers to the agent's questions, and reasons for rejecting a call.

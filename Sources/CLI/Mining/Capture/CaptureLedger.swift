@@ -1,5 +1,7 @@
+import ClusterTools
 import JSON
-import MCPRelay
+import Projects
+import StoreAccess
 import TextFormats
 
 /// Records which messages each captured memory holds, so that those of a removed memory are not captured again.

@@ -1,6 +1,7 @@
 import Foundation
 import JSON
 import MCP
+import Projects
 import Synchronization
 
 /// Asks an MCP client for its roots, which are the directories that the user has opened.

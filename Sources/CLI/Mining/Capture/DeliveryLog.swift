@@ -2,6 +2,7 @@ import ClusterTools
 import Foundation
 import PersonalNode
 import Posix
+import StoreAccess
 import TextFormats
 
 /// Records which messages capture has sent from this machine, to any store.

@@ -1,6 +1,7 @@
 import Client
 import JSON
 import MCP
+import StoreAccess
 
 /// Reads and writes the records that give each project of one name its namespace.
 ///

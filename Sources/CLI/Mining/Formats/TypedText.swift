@@ -22,7 +22,7 @@ public enum TypedText {
     ///
     /// A block of nothing but elements is the client's. Only Codex uses names without a hyphen or an underscore, so
     /// with other clients such a block is the user's markup.
-    public static func of(_ block: String, from client: AgentClient) -> String {
+    public static func of(_ block: String, isFromCodex: Bool) -> String {
         let whole = Array(block.utf8).drop(while: isSpace)
         var text = withoutInsertedElements(whole)
         if insertedBlocks.contains(where: { whole.starts(with: $0.utf8) || text.starts(with: $0.utf8) }) { return "" }
@@ -34,7 +34,7 @@ public enum TypedText {
             text = text[heading.upperBound...].drop(while: isSpace)
         }
         var rest = text
-        while let (name, end) = element(rest), client == .codex || name.contains(where: "-_".contains) {
+        while let (name, end) = element(rest), isFromCodex || name.contains(where: "-_".contains) {
             rest = rest[end...].drop(while: isSpace)
         }
         // Codex puts each of the two tags around an image into a block of its own.
