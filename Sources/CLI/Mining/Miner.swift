@@ -110,10 +110,9 @@ package final class Miner {
         let stored = namespace.memories(of: conversation)
         let known = { namespace.ledger?.removedKeys(of: conversation.id, exceptIn: stored.map(\.id)) ?? [] }
         for isOwn in [true, false] {
-            guard
-                let (id, until) = namespace.ledger?.undecidedRemovals(
-                    from: conversation, stored: stored, isOwn: isOwn, loggedSince: deliveries?.start)
-            else { continue }
+            guard let (id, until) = namespace.ledger?.undecidedRemovals(from: conversation, isOwn: isOwn) else {
+                continue
+            }
             let texts = try await texts(of: stored)
             var rest = conversation
             rest.removedKeys = isOwn ? [] : known()

@@ -90,7 +90,7 @@ public struct ProjectMove {
                 && record["key"]?.stringValue?.hasPrefix(ledgerKeyPrefix) == true)
     }
 
-    /// Returns the request for the records that a project's removed parts lack.
+    /// Returns the URL path that lists removed conversation memories without a ledger entry.
     public static func removedCapturesPath(of project: String) -> String {
         "/api/v1/memories?limit=0&removed_captures=true&namespace=\(QueryString.percentEncoded(project))/conversations"
     }

@@ -316,10 +316,6 @@ struct NodeRuntime {
         options.watchersMax = min(options.watchersMax, listener.connectionsMax / 2)
         options.unreadiness = { await service.unreadiness() }
         options.leaseTimer = leaseTimer
-        if ExistingDirectory.isRestored(clusterName: configuration.clusterName) {
-            let written = ExistingDirectory.bootstrapTime(at: configuration.dataDirectory)
-            options.restoredBy = min(written ?? .max, clusterClock.wallNanoseconds())
-        }
         options.shardAddresses = gossip
         options.sharedIndex = configuration.sharedIndex?.client()
         options.fleetTransport = HTTPFleetTransport(

@@ -43,8 +43,6 @@ public struct OperationOptions: Sendable {
     public var removalStepBytes: Int
     /// The maximum number of watches and MCP listeners on this node.
     public var watchersMax = 4_096
-    /// For a restored cluster, a wall-clock time by which it had been restored.
-    public var restoredBy: Int64?
     /// How often a watch reports its position. Proxies close streams that are silent for 30 s.
     var watchProgressInterval = Duration.seconds(10)
 

@@ -189,26 +189,4 @@ import Testing
         try await mover.run(until: .released, on: "s1")
         #expect(try await node.expect(200, "GET export", nil, root)["aliases"]?.arrayValue?.count == 1)
     }
-
-    @Test(arguments: ["POST import", "POST sync/push"])
-    func `capture learns that memories have arrived without their audit log`(route: String) async throws {
-        let path = "GET memories?limit=0&removed_captures=true&namespace=shop/conversations"
-        let row = """
-            {'id':'old','tier':'long','namespace':'other','title':'t','content':'c','tags':[],'priority':5,'confidence':1,
-            'source':'api','access_count':0,'created_at':'2020-01-01T00:00:00Z','updated_at':'2020-01-01T00:00:00Z'}
-            """
-        let store = KeyedNode(try APIFixture())
-        await store.expect(201, "POST memories", "{'title':'t','content':'c'}", by: nil)
-        #expect(await store.expect(200, path, by: nil)["removed_captures"] == [:])
-        await store.expect(200, route, "{'sender_agent_id':'p','memories':[\(row)]}", by: nil)
-        #expect(await store.expect(200, path, by: nil)["removed_captures"] != [:])
-    }
-
-    @Test func `capture learns that the audit log has not moved with a project`() async throws {
-        let path = "GET memories?limit=0&removed_captures=true&namespace=org/eu/conversations"
-        let id = "unaudited/org/eu/conversations"
-        #expect(try await node.expect(200, path)["removed_captures"]?[id] == nil)
-        try await fleet.move("org/eu", to: "s2")
-        #expect(try await node.expect(200, path)["removed_captures"]?[id]?["until"] != nil)
-    }
 }

@@ -173,13 +173,13 @@ struct HookMemoryTests {
     @Test func `an erasure without a record holds after the audit log has lost it`() async throws {
         try await shell(
             """
-            say user 'The door opens with swordfish'; say assistant Noted; capture
+            say user 'The door opens with swordfish'; say assistant Noted; stop
             mneme erase --no-wait $(holder swordfish); mneme records erase shop/conversations --no-wait
             mneme retention --stream-changes 1000 --namespace-changes 0
             mkdir notes; for note in $(seq 1010); do echo "Fact $note" > notes/$note.md; done
             mneme mine notes; say user Uncaptured
-            fails 'error: .* left out' capture
-            capture; lacks swordfish stored; grep -q Uncaptured stored
+            stop; grep 'error: .* left out' said
+            stop; lacks swordfish stored; grep -q Uncaptured stored
             """)
     }
 
@@ -187,13 +187,13 @@ struct HookMemoryTests {
     func `an erasure without a record holds after an import`(remainder: String) async throws {
         try await shell(
             """
-            \(remainder); say user 'The door opens with swordfish'; say assistant Noted; capture
+            \(remainder); say user 'The door opens with swordfish'; say assistant Noted; stop
             mneme erase --no-wait $(holder swordfish); mneme records erase shop/conversations --no-wait
             mneme export > all.json; elsewhere; mneme import all.json; say user Thanks
-            fails 'error: .* left out' capture
-            capture; lacks swordfish stored; grep -q Thanks stored
+            stop; grep 'error: .* left out' said
+            stop; lacks swordfish stored; grep -q Thanks stored
             say user Running; sed -E 's/"id": ?"..../"id":"0000/g; s/"namespace": ?"/&x/g' all.json > more.json
-            mneme import more.json; say assistant Done; capture; grep -q Running stored
+            mneme import more.json; say assistant Done; stop; grep -q Running stored
             """)
     }
 
@@ -201,11 +201,25 @@ struct HookMemoryTests {
         try await shell(
             """
             mneme remember Hello; mneme backup early.tar
-            say user 'The door opens with swordfish'; say assistant Noted; capture
+            say user 'The door opens with swordfish'; say assistant Noted; stop
             mneme erase --no-wait $(holder swordfish); elsewhere; mkdir -p -m 700 ~/.local/share/mneme
             mneme restore --from early.tar --data-dir ~/.local/share/mneme/data
-            fails 'error: .* left out' capture
-            say user Thanks; mneme personal stop; capture; lacks swordfish stored; grep -q Thanks stored
+            stop; grep 'error: .* left out' said
+            say user Thanks; mneme personal stop; stop; lacks swordfish stored; grep -q Thanks stored
+            """)
+    }
+
+    @Test func `an import does not keep earlier conversations out`() async throws {
+        try await shell(
+            """
+            say user One
+            say assistant Noted
+            mneme remember -n other Hello
+            mneme export > all.json
+            elsewhere
+            mneme import all.json
+            capture
+            grep -q 'One.*Noted' stored
             """)
     }
 

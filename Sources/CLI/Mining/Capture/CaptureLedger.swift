@@ -1,4 +1,3 @@
-import ClusterTools
 import JSON
 import Projects
 import StoreAccess
@@ -7,20 +6,17 @@ import TextFormats
 /// Records which messages each captured memory holds, so that those of a removed memory are not captured again.
 ///
 /// The ledger is kept as records in the store, so it holds on every machine and outlasts the memory's history. It has
-/// no text. An entry whose `messages` are incomplete has the time `until` which the memory was written and, if known,
-/// its `conversation` and the time `since` which it had messages. What such entries exclude from a conversation is
-/// decided once, and kept in a further entry: as `messages`, or as `withheld` if it is a guess for that conversation.
+/// no text. What the removal of a memory with a partial entry excludes from a conversation is decided once, and kept
+/// in a further entry.
 struct CaptureLedger {
     private static let keyPrefix = ProjectMove.ledgerKeyPrefix
     private static let suffix = "/conversations"
     private static let stepsMax = 1_000
-    /// How often the time of the last check of the audit log is saved.
-    private static let checkSeconds: Int64 = 60
 
     private let space: JSONValue
     private let projects: [String]
     /// The entry of each memory, by its id.
-    private var entries: [String: JSONValue] = [:]
+    private var entries: [String: LedgerEntry] = [:]
     /// The memories that have an entry, but were not found in the namespace.
     private var missing = Set<String>()
     private var steps: [(id: String, step: JSONValue)] = []
@@ -52,7 +48,8 @@ struct CaptureLedger {
             let body: JSONValue = ["reads": [read.adding("cursor", .optional(cursor))]]
             let page = try await store.send("POST", "/api/v2/read", body).rows("results").first ?? [:]
             for record in page.rows("records") {
-                entries[String(record.string("key").dropFirst(Self.keyPrefix.count))] = record["value"]
+                entries[String(record.string("key").dropFirst(Self.keyPrefix.count))] = record["value"].flatMap(
+                    LedgerEntry.init)
             }
             cursor = page["cursor"]?.stringValue
         } while cursor != nil
@@ -62,10 +59,11 @@ struct CaptureLedger {
     mutating func found(_ memory: JSONValue) {
         let id = memory.string("id")
         missing.remove(id)
-        guard entries[id] == nil, memory.string("expires_at").isEmpty, let origin = memory["metadata"]?["mined_id"],
+        guard entries[id] == nil, memory.string("expires_at").isEmpty, let until = memory.time("updated_at"),
+            let origin = memory["metadata"]?["mined_id"]?.stringValue,
             [MineFormat.claudeCode.source, MineFormat.codex.source].contains(memory.string("source"))
         else { return }
-        save(.present(["conversation": origin, "since": memory["created_at"], "until": memory["updated_at"]]), of: id)
+        save(.partial(conversation: origin, keys: [], since: memory.time("created_at"), until: until), of: id)
     }
 
     /// Adds the removals that only the store's history knows. Call it after listing the memories, to miss none.
@@ -76,50 +74,31 @@ struct CaptureLedger {
                 knowsRemovals = false
                 return
             }
-            for entry in members where entry.value["checked_at"] == nil { save(entry.value, of: entry.key) }
-            for entry in members { saveUnauditedPeriod(entry.value, of: entry.key) }
-            missing.formUnion(members.map(\.key))
+            for member in members {
+                guard let entry = LedgerEntry(member.value) else { continue }
+                save(entry, of: member.key)
+                missing.insert(member.key)
+            }
         }
     }
 
     /// Adds, for this run, the removals in a namespace that the project may have had before.
     mutating func inheritRemovals(of other: Self) {
-        for id in other.missing where entries[id] == nil && other.entries[id]?["checked_at"] == nil {
+        for id in other.missing where entries[id] == nil {
             entries[id] = other.entries[id]
             missing.insert(id)
         }
     }
 
-    /// Saves until when removals are unknown. That time stays while the audit log reaches back to the previous check.
-    private mutating func saveUnauditedPeriod(_ entry: JSONValue, of id: String) {
-        guard let now = entry.time("checked_at"), let until = entry.time("until") else { return }
-        guard let previous = entries[id], let checked = previous.time("checked_at"), until <= checked else {
-            return save(entry, of: id)
-        }
-        guard now.seconds - checked.seconds >= Self.checkSeconds else { return }
-        save(entry.adding("until", previous["until"]), of: id)
-    }
-
     /// Returns until when removed memories with unknown messages may have held those of a conversation, and the id for
     /// the decision about them. Nil means that nothing is left to decide.
     /// - Parameter isOwn: selects the conversation's own memories, or else those of its origins and of unknown ones.
-    /// - Parameter loggedSince: the start of the `DeliveryLog`, which makes up for later gaps in the audit log.
-    func undecidedRemovals(
-        from conversation: Conversation, stored: [MinedNamespace.Stored], isOwn: Bool, loggedSince: Instant?
-    ) -> (id: String, until: Instant)? {
-        var times = missing.compactMap { id -> Instant? in
-            guard let entry = entries[id], var until = entry.time("until") else { return nil }
-            if entry["checked_at"] != nil { until = min(until, loggedSince ?? until) }
-            if entry["checked_at"] != nil, !isOwn, stored.allSatisfy({ entries[$0.id]?["until"] == nil }) {
-                return conversation.endOfTurns(by: until)
-            }
-            guard let origin = entry["conversation"]?.stringValue else { return isOwn ? nil : until }
+    func undecidedRemovals(from conversation: Conversation, isOwn: Bool) -> (id: String, until: Instant)? {
+        let times = missing.compactMap { id -> Instant? in
+            guard case .partial(let origin, _, let since, let until) = entries[id] else { return nil }
+            guard let origin else { return isOwn ? nil : until }
             if origin == conversation.id { return isOwn ? until : nil }
-            return !isOwn && conversation.repeats(origin, messageAt: entry.time("since")) ? until : nil
-        }
-        // A gap in the numbers of the parts shows a removal that history no longer has.
-        if !isOwn, stored.contains(where: { $0.part > stored.count }) {
-            times += stored.compactMap { entries[$0.id]?.time("until") }
+            return !isOwn && conversation.repeats(origin, messageAt: since) ? until : nil
         }
         guard let until = times.max(), isOwn || conversation.hasMessage(until: until) else { return nil }
         let id = "\(conversation.id) \(isOwn) \(times.count) \(Timestamp.text(until))".fingerprint
@@ -128,38 +107,41 @@ struct CaptureLedger {
 
     /// Saves the decision about the result of `undecidedRemovals`.
     mutating func exclude(_ keys: [String], from conversation: String, isOwn: Bool, as id: String) {
-        save(["conversation": .string(conversation), isOwn ? "messages" : "withheld": .strings(keys)], of: id)
+        let entry = isOwn ? LedgerEntry.complete : LedgerEntry.withheld
+        save(entry(conversation, keys), of: id)
         missing.insert(id)
     }
 
     /// Returns the keys of the removed pieces. Those of other conversations count, because a fork repeats its origin.
     /// - Parameter stored: the ids of the conversation's memories, which keep what they hold.
     func removedKeys(of conversation: String, exceptIn stored: [String]) -> Set<String> {
-        let keys = { (id: String) -> [String] in
-            guard let entry = entries[id] else { return [] }
-            return entry.texts("messages")
-                + (entry.string("conversation") == conversation ? entry.texts("withheld") : [])
+        let removed = missing.compactMap { entries[$0] }
+        var keys = Set(removed.flatMap(\.heldKeys))
+        // Release 0.3.0 also withheld pieces after an import, when nothing had been removed.
+        if removed.contains(where: \.isPartial) {
+            for case .withheld(conversation, let withheld) in removed { keys.formUnion(withheld) }
         }
-        return Set(missing.flatMap(keys)).subtracting(stored.flatMap(keys))
+        return keys.subtracting(self.keys(in: stored))
     }
 
+    /// Returns the keys of the pieces in some memories.
+    func keys(in memories: [String]) -> Set<String> { Set(memories.flatMap { entries[$0]?.heldKeys ?? [] }) }
+
     /// The keys of the pieces in the namespace's memories.
-    var heldKeys: Set<String> { Set(entries.filter { !missing.contains($0.key) }.flatMap { $1.texts("messages") }) }
+    var heldKeys: Set<String> { keys(in: entries.keys.filter { !missing.contains($0) }) }
 
     /// Notes the pieces that a memory holds. Nil is for a memory that will expire.
     mutating func set(_ keys: [String]?, of id: String, in conversation: String) {
-        save(
-            keys.map { keys -> JSONValue in ["conversation": .string(conversation), "messages": .strings(keys)] },
-            of: id)
+        save(keys.map { .complete(conversation: conversation, keys: $0) }, of: id)
     }
 
-    private mutating func save(_ value: JSONValue?, of id: String) {
+    private mutating func save(_ value: LedgerEntry?, of id: String) {
         guard entries[id] != value else { return }
         entries[id] = value
         let step: JSONValue = [
             "op": value == nil ? "delete" : "put", "space": space, "key": .string(Self.keyPrefix + id),
         ]
-        steps.append((id, step.adding("value", value)))
+        steps.append((id, step.adding("value", value?.json)))
     }
 
     /// Returns the requests that save the changes. Send them once the memories are stored.

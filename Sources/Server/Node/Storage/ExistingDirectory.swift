@@ -42,13 +42,6 @@ public struct ExistingDirectory: Sendable {
         return try DirectoryQuarantine.run(directory)
     }
 
-    /// Returns when the bootstrap record was last written, which is not before the cluster was created or restored.
-    static func bootstrapTime(at path: String) -> Int64? {
-        var status = stat()
-        guard stat("\(path)/log/\(BootstrapRecord.fileName)", &status) == 0 else { return nil }
-        return Timestamp.adding(seconds: Int64(status.st_mtim.tv_sec), to: Int64(status.st_mtim.tv_nsec))
-    }
-
     /// Whether the name ends in the suffix that `mneme restore` adds.
     public static func isRestored(clusterName: String) -> Bool {
         RestoredName.base(of: clusterName) != clusterName

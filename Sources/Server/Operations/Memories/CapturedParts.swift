@@ -14,10 +14,9 @@ extension MemoryOperations {
     public func removedCaptures(in namespace: String?, _ caller: Caller) async throws(OperationError) -> JSONValue {
         guard let namespace else { throw .invalid("removed_captures needs a namespace") }
         let now = now().nanoseconds
-        let restoredBy = options.restoredBy
         return try await read(within: ShardReach(namespace, orBelow: false), caller) { caller throws(OperationError) in
             try await read("removed captures", caller) { reader throws(StoreError) in
-                JSONValue.object(try reader.removedCaptures(in: namespace, restoredBy: restoredBy, at: now))
+                JSONValue.object(try reader.removedCaptures(in: namespace, at: now))
             }.value
         } acrossShards: { () throws(OperationError) in
             try requireOwner(of: namespace, caller)
