@@ -39,6 +39,20 @@ import struct RaftCore.SplitMix64
         }
     }
 
+    @Test func `long names in code stay, and random strings of that length do not`() throws {
+        let filter = try CredentialFilter()
+        var names = """
+            20250407120000_AddIndexToPersimmons 20250407120000_AddS3KeyToUsersV2 AddIndexToPersimmons20250407120000
+            V20250407_1200__Add_index_to_fk_x test_Parse_ISO8601_Dates_With_Offset JIRA-1234-Add-index-to-persimmons
+            """
+        #expect(filter.redact(&names) == 0, "\(names)")
+        var random = SplitMix64(seed: 1)
+        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-")
+        let keys = (0..<300).map { _ in String((0..<32).map { _ in random.pick(alphabet) }) + "123" }
+        var text = keys.joined(separator: " ")
+        #expect(filter.redact(&text) == keys.count)
+    }
+
     @Test func `the filter replaces credentials and keeps ordinary text`() throws {
         let (filter, secret) = (try CredentialFilter(), "q7Zk2Lw9Xv4Tn8Rb3Yc6")
         let forms = [

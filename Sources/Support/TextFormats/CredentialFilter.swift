@@ -51,6 +51,17 @@ public struct CredentialFilter: Sendable {
         ("sqlplus", #"\w{1,100}/"#), ("nmcli|mysqladmin|influx", "-?password "),
         ("config(?:ure)? set", #"\S{0,100}(?i:password|token|secret_access_key) "#),
     ]
+    /// The parts of a long name in source code. Random text almost never consists of these alone.
+    private static let nameParts = [
+        // A word with a vowel.
+        #"[A-Z]?(?=[a-z]{0,4}[aeiouy])[a-z]{3,}+|[AEIOU][a-z]++|[A-Z][aeiouy][a-z]*+"#,
+        // An abbreviation.
+        #"(?<![A-Za-z\d])(?:[a-z]{1,4}+|[A-Z]++)(?![A-Za-z])|[A-Z]{2,5}(?=[A-Z][a-z]{3})"#,
+        // A number or a separator.
+        #"(?<![A-Za-z])\d++|\d++(?![A-Za-z])|\d{3,}+|[_-]"#,
+    ].joined(separator: "|")
+    /// Such a name, or that of a database migration, which begins with a time and a word.
+    private static let codeName = #"(?>\#(nameParts)){1,60}+(?![\w+=-])|20\d{12}_[A-Z][a-z]{2}"#
     /// The first group of each pattern is the text before the credential, which stays.
     private static let patterns = [
         #"()-----BEGIN [A-Z ]{0,30}PRIVATE KEY[A-Z ]{0,10}-----[\s\S]*?(?:-----END [A-Z ]{1,50}-----|\z)"#,
@@ -73,7 +84,8 @@ public struct CredentialFilter: Sendable {
         #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)|\b(?:password|passphrase) is:? )\#(value)"#,
         #"(?i)(\b(?:\#(names)) (?:is:? )?)\#(isSecret)(?=\S{0,100}\d)\S{8,}"#,
         // A long run of both cases and digits. Commit hashes and UUIDs have only one case.
-        #"()(?<![\w+-])(?=[\w+-]{0,100}[a-z])(?=[\w+-]{0,100}[A-Z])(?=(?:[A-Za-z_+-]{0,100}\d){3})[\w+-]{32,}=*"#,
+        #"()(?<![\w+-])(?=[\w+-]{0,100}[a-z])(?=[\w+-]{0,100}[A-Z])(?=(?:[A-Za-z_+-]{0,100}\d){3})"#
+            + #"(?!\#(codeName))[\w+-]{32,}=*"#,
     ]
 
     private let expressions: [NSRegularExpression]
