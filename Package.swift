@@ -199,7 +199,8 @@ let commandLine: [Target] = [
     .target(
         name: "Doctor",
         dependencies: [
-            "Client", "ClusterTools", "Embedding", "JSON", "Posix", "Raft", "Server", "TLS", nioCore, nioPosix,
+            "Client", "ClusterTools", "Embedding", "Import", "JSON", "MCPRelay", "Mining", "PersonalNode", "Posix",
+            "Projects", "Raft", "Server", "StoreAccess", "TLS", nioCore, nioPosix,
         ],
         path: "Sources/CLI/Doctor"),
     .target(
@@ -332,7 +333,8 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "Client", "ClusterTools", "CSQLite", "Drills", "Harness", "Import", "JSON", "LegacyCLI", "LegacyPeer",
-            "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "Randomness", "ShimState", "TestCertificates",
+            "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "Randomness", "ShimState", "StoreAccess",
+            "TestCertificates",
         ], exclude: ["prelude.sh"]),
     .testTarget(
         name: "FederationTests",

@@ -107,7 +107,8 @@ struct MCPInstallTests {
             #expect(try file.edited(installed, .hooks(hooks)) == installed)
             #expect(try file.edited(installed, .hooks(nil)) == Array(text.utf8))
             let fewer = String(decoding: try file.edited(installed, .hooks(moved)), as: UTF8.self)
-            #expect(fewer.ranges(of: "mcp hook").count == 1 && !fewer.contains("my tools"))
+            #expect(fewer.ranges(of: "mcp hook").count == client.hookEvents.count { $0.action == .list })
+            #expect(!fewer.contains("my tools"))
             #expect(fewer.split(separator: "mcp hook").last?.contains("mine") == false)
         }
     }

@@ -17,13 +17,24 @@ struct ProjectResolverTests {
         let node = try ScriptedNode { request in
             switch request.target {
             case "/api/v2/read": .json(status, #"{"error":"it needs feature level 10"}"#)
-            case "/api/v2/write": .json(507, "{}")
+            case "/api/v2/write": .json(503, #"{"error":"this node's disk is nearly full"}"#)
             default: .json(200, #"{"id":\#(key.text),"standard_id":null}"#)
             }
         }
         defer { node.stop() }
         return try await ProjectResolver(.cluster([node.endpoint]), options: ClientOptions())
             .project(of: Checkout("/nonexistent/\(owner)/shop"), to: intent).namespace
+    }
+
+    @Test func `a project that a full disk cannot register can be read`() async throws {
+        let node = try ScriptedNode { request in
+            request.target == "/api/v2/write"
+                ? .json(503, #"{"error":"this node's disk is nearly full"}"#) : .json(200, #"{"memories":[{}]}"#)
+        }
+        defer { node.stop() }
+        let project = try await ProjectResolver(.cluster([node.endpoint]), options: ClientOptions())
+            .project(of: Checkout("/nonexistent/shop"), to: .read)
+        #expect(project.namespace.hasPrefix("shop"))
     }
 
     @Test(arguments: [404, 503]) func `projects of one name are apart without records`(status: Int) async throws {

@@ -154,6 +154,20 @@ struct MineTests {
         #expect(chat.omitted == [.thinking: 1])
     }
 
+    @Test(arguments: ["first", "second"])
+    func `of Claude's regenerated answers, the one that was continued is kept`(continued: String) {
+        func message(_ id: String, by sender: JSONValue, after parent: String) -> JSONValue {
+            ["uuid": .string(id), "text": .string(id), "sender": sender, "parent_message_uuid": .string(parent)]
+        }
+        let messages = [
+            message("ask", by: "human", after: "root"), message("first", by: "assistant", after: "ask"),
+            message("second", by: "assistant", after: "ask"), message("more", by: "human", after: continued),
+        ]
+        let chat = Conversation(chat: ["chat_messages": .array(messages)], .claude)
+        #expect(chat.messages.map(\.text) == ["ask", continued, "more"])
+        #expect(chat.omitted == [.otherBranch: 1])
+    }
+
     @Test func `of a Claude Code session, what was said is kept`() throws {
         let session = try Self.session(
             """

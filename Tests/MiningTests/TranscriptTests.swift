@@ -69,6 +69,59 @@ struct TranscriptTests {
         #expect(Self.texts([inserted, Self.codex(user: "Port?")]) == ["Port?"])
     }
 
+    @Test(arguments: 0..<10 as Range<UInt64>)
+    func `unknown records, roles and blocks are counted and never kept`(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        let others: [JSONValue] = [
+            Self.claude("user", "Copy").adding("type", "api-request-blob"), Self.claude("system", "Memories"),
+            Self.claude("assistant", "Copy").adding("type", "unheard"), ["type": "unheard", "text": "New"],
+            Self.claude("user", [["type": "unheard", "text": "New"]]),
+        ]
+        var transcript = Transcript()
+        for turn in 0..<5 {
+            transcript.add(random.pick(others))
+            transcript.add(Self.claude("user", .string("\(turn)")))
+        }
+        let session = try #require(transcript.conversation)
+        #expect(session.messages.map(\.text) == ["0", "1", "2", "3", "4"])
+        #expect(session.omitted == [.unknown: 5])
+    }
+
+    @Test func `a copy of a request still counts for the keys of later messages`() {
+        var transcript = Transcript()
+        transcript.add(Self.claude("user", "Copy").adding("type", "api-request-blob"))
+        transcript.add(Self.claude("assistant", "Noted"))
+        #expect(transcript.conversation?.messages.map(\.key) == ["s 2 "])
+    }
+
+    @Test func `error messages and summaries that a client records as answers are left out`() {
+        let error: JSONValue = ["message": ["role": "assistant", "model": "<synthetic>", "content": "Failed"]]
+        #expect(Self.texts([error]) == [])
+        let summary = Self.codex(["type": "message", "role": "assistant", "content": "Summary"])
+        #expect(Self.texts([summary.adding("metadata", ["compaction_output": true])]) == [])
+    }
+
+    @Test func `the session of Codex's reviewer is left out, and that of a subagent is not`() {
+        func texts(source: JSONValue) -> [String]? {
+            Self.texts([["type": "session_meta", "payload": ["id": "c", "source": source]], Self.codex(user: "Look")])
+        }
+        #expect(texts(source: ["subagent": ["other": "guardian"]]) == [])
+        #expect(texts(source: ["subagent": ["thread_spawn": ["depth": 1]]]) == ["Look"])
+    }
+
+    @Test func `what Codex asks and says during a turn is kept with its answer`() {
+        func call(_ name: JSONValue, _ arguments: JSONValue) -> JSONValue {
+            Self.codex(["type": "function_call", "name": name, "call_id": name, "arguments": .string(arguments.text)])
+        }
+        let tag = "send_user_message_question_reply"
+        let records = [
+            call("request_user_input_async", ["questions": [["title": "Port?"]]]),
+            call("send_message_to_user_async", ["message": "Working"]), call("other", ["message": "Tool"]),
+            Self.codex(user: #"<\#(tag)>[{"question":"Port?","answer":"22"}]</\#(tag)>"#),
+        ]
+        #expect(Self.texts(records) == ["Port?", "Working", "Port? 22"])
+    }
+
     @Test func `of Codex, answers are kept and turns that were rolled back are not`() {
         let asked: JSONValue = #"{"questions":[{"id":"p","question":"Port?"}]}"#
         let records: [JSONValue] = [

@@ -1,5 +1,7 @@
 import Client
 import Embedding
+import PersonalNode
+import StoreAccess
 
 /// Implements `mneme doctor`: checks this machine, data directories, certificates and running nodes, and suggests a fix
 /// for each problem.
@@ -16,6 +18,12 @@ public struct Examination: Sendable {
     public var modelFolders: ModelFolders?
     /// The stores that the user's agents use in place of the one that the user's commands use.
     public var otherStores: [(text: String, advice: String)] = []
+    /// The user's variables, if the agents of this user are checked.
+    public var agentEnvironment: [String: String]?
+    /// The personal store whose conversations are checked.
+    public var personal: PersonalDirectory?
+    /// What selects the checked nodes in a command. Without it, their conversations are not checked.
+    public var storeFlags: String?
 
     private let client: MemoryClient
     private let expectsNodes: Bool
@@ -64,7 +72,27 @@ public struct Examination: Sendable {
                 "cluster \(first.clusterID)",
                 MemberChecks.findings(reports, ownVersion: version, unreachable: unreachable))
         }
-        diagnosis.add("your agents", otherStores.map { .warning(.store, $0.text, $0.advice) })
+        await checkAgents(&diagnosis, areNodesServing: !reports.isEmpty && diagnosis.count(.problem) == 0)
         return diagnosis
+    }
+
+    private func checkAgents(_ diagnosis: inout Diagnosis, areNodesServing: Bool) async {
+        var findings: [Finding] = otherStores.map { .warning(.store, $0.text, $0.advice) }
+        var stores: [CaptureChecks.Store] = personal.map { [.personal($0)] } ?? []
+        if areNodesServing, let storeFlags {
+            stores.append(.nodes(StoreClient(endpoints: client.endpoints, options: client.options), flags: storeFlags))
+        }
+        if let agentEnvironment {
+            let agents = await AgentChecks(agentEnvironment)
+            findings += agents.findings
+            stores += agents.stores
+        }
+        diagnosis.add("your agents", findings)
+        var checked = Set<String>()
+        for store in stores {
+            let endpoints = store.endpoints.map(\.description).joined(separator: ",")
+            guard checked.insert(endpoints).inserted else { continue }
+            diagnosis.add("conversations at \(endpoints)", await CaptureChecks(store: store).findings())
+        }
     }
 }

@@ -15,7 +15,7 @@ public struct Finding: Hashable, Sendable {
     /// The category of a finding. Scripts depend on these names.
     public enum Check: String, Sendable {
         case files, directory, disk, log, port, node, cluster, clock, certificate, version, keys, encryption, model
-        case store, memory
+        case store, memory, agent, capture
     }
 
     public var level: Level

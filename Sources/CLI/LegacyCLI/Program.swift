@@ -19,8 +19,6 @@ package struct HostContext: Sendable {
     let localTime: @Sendable (String) throws -> String
     /// Runs `mneme serve` with these words as the node of that directory, whose lock this process holds.
     let serve: @Sendable ([String], PersonalDirectory) async throws -> Void
-    /// Whether a hook runs `mine`, and not the user.
-    package var isCapture = false
 
     package init(
         isCalledAsAIMemory: Bool, personal: PersonalNode,

@@ -19,6 +19,7 @@ public actor Relay {
     private let options: ClientOptions
     private let legacyDatabase: String?
     private let model: LanguageModel?
+    private let changeOfStore: @Sendable () throws -> String?
     private let streams = StandardStreams()
     private let link: NodeLink
     private let subscriptions: SubscriptionManager
@@ -31,11 +32,13 @@ public actor Relay {
     private var identity: AgentIdentity
     private var importing: Task<LegacyImport.Outcome, Never>?
 
-    /// - Parameter legacyDatabase: A v0.6.3 database to import before the first tool call, unless it was already
-    ///   imported.
+    /// - Parameters:
+    ///   - legacyDatabase: A v0.6.3 database to import before the first tool call, unless it was already imported.
+    ///   - changeOfStore: Returns a notice if the user has chosen another store. Writes are then refused, because a
+    ///     client can keep a relay across conversations, and the text may be meant for either store.
     public init(
         capabilities: ServerCapabilities, destination: Destination, options: ClientOptions, legacyDatabase: String?,
-        model: LanguageModel?
+        model: LanguageModel?, changeOfStore: @escaping @Sendable () throws -> String? = { nil }
     ) {
         var capabilities = capabilities
         capabilities.hasSession = true
@@ -44,6 +47,7 @@ public actor Relay {
         self.options = options
         self.legacyDatabase = legacyDatabase
         self.model = model
+        self.changeOfStore = changeOfStore
         link = NodeLink(destination, options: options, capabilities: capabilities)
         subscriptions = SubscriptionManager(streams: streams) { [capabilities] in
             NodeLink(destination, options: options, capabilities: capabilities)
@@ -143,8 +147,13 @@ public actor Relay {
             return try await subscriptions.listen(request, via: link).map { capabilities.reply(to: request, $0) }
         case "resources/subscribe": try await subscriptions.subscribe(request, via: link)
         case "resources/unsubscribe": await subscriptions.remove(.resource(request.parameters["uri"] ?? .null))
-        case "tools/call" where findsProject: return try await callInProject(request, bytes)
-        case "tools/call": return try await call(request, bytes)
+        case "tools/call":
+            let change = try changeOfStore()
+            if let change, ServerCapabilities.writes(request) {
+                throw CallFailure("Nothing was written. Tell the user: " + change)
+            }
+            let reply = try await findsProject ? callInProject(request, bytes) : call(request, bytes)
+            return try adding(change, to: reply, of: request)
         default: return try await link.send(request, bytes, as: identity.agentID)
         }
         return capabilities.reply(to: request, [:])

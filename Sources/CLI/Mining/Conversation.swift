@@ -29,7 +29,7 @@ package enum MineFormat: String, CaseIterable {
 package enum Omission: String, CaseIterable, Error {
     case tooShort = "too_short"
     case otherBranch = "other_branch"
-    case tool, thinking, hidden
+    case tool, thinking, hidden, unknown
     case noText = "no_text"
     case repeated, outdated, removed, failed
 }
@@ -43,6 +43,8 @@ struct Conversation {
         var time: Instant?
         /// Identifies a message of an agent's session without revealing its text.
         var key: String?
+        /// The key that release 0.3.0 used, if it differs. It is recognized, but no longer recorded.
+        var formerKey: String?
         /// Identifies it in a copy of the session that has other ids. See `addOutlines`.
         var outline: String?
         /// Whether the agent said it without having stopped since the previous message.
@@ -57,7 +59,7 @@ struct Conversation {
         }
 
         func keys(ofPiece index: Int) -> [String] {
-            [key, outline].compactMap { $0.map { "\($0) \(index)".fingerprint } }
+            [key, outline, formerKey].compactMap { $0.map { "\($0) \(index)".fingerprint } }
         }
     }
 
@@ -66,7 +68,7 @@ struct Conversation {
         /// The index of the message.
         let message: Int
         let text: String
-        /// The hashes of its id and, if it has one, of its outline.
+        /// The hashes of its key and, if it has them, of its outline and its former key.
         let keys: [String]
 
         var key: String { keys[0] }
@@ -103,7 +105,13 @@ struct Conversation {
     var origins = Set<String>()
     /// For a fork whose copied messages get new timestamps: when it was made, and when its origin began.
     var fork: (at: Instant, since: Instant)?
+    /// Whether the transcript is damaged, or refers to records that it does not have.
+    var mayLackRecords = false
+    /// Whether the transcript has copies of the client's requests. See `ClientText`.
+    var hasRequestCopies = false
     private(set) var messages: [Message] = []
+    /// The messages that were taken back or are the client's own, and that an earlier run may have stored.
+    private(set) var discarded: [Message] = []
     private(set) var omitted: [Omission: Int] = [:]
     /// The number of hidden messages before the last kept one. A hidden message can begin a turn.
     private var hiddenBeforeLast: Int?
@@ -112,11 +120,12 @@ struct Conversation {
 
     /// Adds a message. One without text is counted as left out for the reason `otherwise`.
     mutating func add(
-        _ text: String, by label: String?, at time: Instant? = nil, otherwise: Omission = .noText, key: String? = nil
+        _ text: String, by label: String?, at time: Instant? = nil, otherwise: Omission = .noText, key: String? = nil,
+        formerKey: String? = nil
     ) {
         let text = PlainText.withoutControls(text)
         guard !text.allSatisfy(\.isWhitespace) else { return omit(otherwise) }
-        messages.append(Message(label: label.map(Self.line), text: text, time: time, key: key))
+        messages.append(Message(label: label.map(Self.line), text: text, time: time, key: key, formerKey: formerKey))
         messages[messages.count - 1].continuesTurn = label == "assistant" && omitted[.hidden] == hiddenBeforeLast
         hiddenBeforeLast = omitted[.hidden]
     }
@@ -125,8 +134,11 @@ struct Conversation {
     mutating func abandon(where isAbandoned: (Int) -> Bool) {
         let kept = messages.indices.filter { !isAbandoned($0) }.map { messages[$0] }
         omit(.otherBranch, count: messages.count - kept.count)
+        discarded += messages.indices.filter(isAbandoned).map { messages[$0] }
         messages = kept
     }
+
+    mutating func discard(_ text: String, by label: String) { discarded.append(Message(label: label, text: text)) }
 
     mutating func omit(_ reason: Omission, count: Int = 1) { if count > 0 { omitted[reason, default: 0] += count } }
 
@@ -201,7 +213,7 @@ struct Conversation {
                 }
                 let keys = message.keys(ofPiece: index)
                 if isRemoved(keys) { continue }
-                parts[parts.count - 1].keys += keys
+                parts[parts.count - 1].keys += message.formerKey == nil ? keys : keys.dropLast()
                 parts[parts.count - 1].text += text
                 if index == 0 { parts[parts.count - 1].messages += 1 }
             }

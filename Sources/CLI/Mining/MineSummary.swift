@@ -1,4 +1,5 @@
 import JSON
+import StoreAccess
 
 /// The outcome of `mine`. Every message that was read is either kept or left out for one reason.
 package struct MineSummary {
@@ -14,13 +15,16 @@ package struct MineSummary {
     package var archived = 0
     package var edited = 0
     package var undated = 0
+    package var refused = 0
+    /// The archived parts that have `ClientText`.
+    var replaced = 0
     /// The memories of a dry run.
     package var planned: [JSONValue] = []
     /// The files that hold no conversation.
     package var otherFiles: [String] = []
-    package private(set) var omitted: [Omission: Int] = [:]
+    private var omitted: [Omission: Int] = [:]
     package private(set) var skipped: [Omission: Int] = [:]
-    package private(set) var firstExpiry: String?
+    private var firstExpiry: String?
 
     mutating func omit(_ reason: Omission, _ messages: Int) { omitted[reason, default: 0] += messages }
 
@@ -30,4 +34,61 @@ package struct MineSummary {
     }
 
     mutating func noteExpiry(_ time: String?) { firstExpiry = [firstExpiry, time].compactMap { $0 }.min() }
+
+    package var memoryCounts: String { "Memories: \(created) new, \(updated) updated, \(unchanged) unchanged" }
+
+    private var messagesRead: Int { omitted.values.reduce(messagesKept, +) }
+
+    package var document: JSONValue {
+        let leftOut = omitted.filter { $0.value > 0 }.reduce(JSONValue.object(JSONObject())) {
+            $0.adding($1.key.rawValue, .count($1.value))
+        }
+        return [
+            "total_conversations": .count(conversations), "too_short": .count(skipped[.tooShort, default: 0]),
+            "total_messages": .count(messagesRead), "messages_kept": .count(messagesKept), "messages_left_out": leftOut,
+            "errors": .count(errors), "expires_at": .nullable(firstExpiry), "other_files": .strings(otherFiles),
+            "credentials_left_out": .count(credentials),
+        ]
+    }
+
+    package func details(messagesMin: Int) -> [String] {
+        var lines = ["Messages: \(messagesRead) read, \(messagesKept) kept, \(messagesRead - messagesKept) left out"]
+        for reason in Omission.allCases where omitted[reason, default: 0] > 0 {
+            lines.append("  \(omitted[reason, default: 0]) \(explanation(of: reason, messagesMin: messagesMin))")
+        }
+        if credentials > 0 { lines.append("Texts left out because they look like credentials: \(credentials)") }
+        if archived > 0 { lines.append("Archived parts that their conversations no longer have: \(archived)") }
+        if replaced > 0 {
+            lines.append("Of those, with the client's own text: \(replaced). `mneme doctor` says how to erase them.")
+        }
+        if edited > 0 { lines.append("Memories that were edited after their import, and keep their text: \(edited)") }
+        if undated > 0 { lines.append("Memories that are dated today, for lack of a readable date: \(undated)") }
+        if !otherFiles.isEmpty {
+            let names = otherFiles.prefix(5).map(Files.name) + (otherFiles.count > 5 ? ["…"] : [])
+            lines.append("Other files, not imported: \(otherFiles.count) (\(names.joined(separator: ", ")))")
+        }
+        if let firstExpiry {
+            let time = firstExpiry.prefix(16).replacing("T", with: " ")
+            lines.append("These memories expire from \(time) UTC on. To keep them, run this again with --tier long.")
+        }
+        return lines
+    }
+
+    private func explanation(of reason: Omission, messagesMin: Int) -> String {
+        switch reason {
+        case .tooShort:
+            "in conversations that are too short (\(skipped[.tooShort, default: 0]) with fewer than \(messagesMin) "
+                + "messages); --min-messages 1 keeps them"
+        case .otherBranch: "replaced by an edited question or a regenerated answer"
+        case .tool: "with only tool calls or tool output"
+        case .thinking: "with only the model's thinking"
+        case .hidden: "hidden, or inserted by the program"
+        case .unknown: "of an unknown kind, such as the client's copies of its requests"
+        case .noText: "without text"
+        case .repeated: "repeated in the input"
+        case .outdated: "in conversations of which a newer copy is stored"
+        case .removed: "captured before, in memories that were removed or are in another namespace"
+        case .failed: "because of errors"
+        }
+    }
 }

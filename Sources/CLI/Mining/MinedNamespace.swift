@@ -23,19 +23,26 @@ final class MinedNamespace {
         let isTitledByOpening: Bool
         let isEdited: Bool
         let updatedAt: Instant?
+        let bytes: Int
+        /// See `ClientText`.
+        let mayHaveRequests: Bool
+        let showsRequests: Bool
 
         init(_ memory: JSONValue) {
             let (metadata, current) = (memory["metadata"] ?? .null, memory.string("content").fingerprint)
             (id, title, tier) = (memory.string("id"), memory.string("title"), memory.string("tier"))
             expiresAt = memory["expires_at"]?.stringValue
             origin = metadata["mined_id"]?.stringValue
-            part = metadata["mined_part"]?.integerValue ?? 1
+            part = min(metadata["mined_part"]?.integerValue ?? 1, Int(Int32.max))
             fingerprint = metadata["mined_hash"]?.stringValue ?? current
             opening = MinedNamespace.opening(of: memory.string("content"))
             let firstLine = memory.string("content").trimmingPrefix("[user]: ").prefix(200).prefix { $0 != "\n" }
             isTitledByOpening = title.hasPrefix(Conversation.line(String(firstLine)))
             isEdited = fingerprint != current
             updatedAt = metadata.time("mined_updated_at")
+            bytes = memory.string("content").utf8.count
+            mayHaveRequests = ClientText.mayHaveRequests(memory)
+            showsRequests = ClientText.showsRequests(memory)
         }
     }
 
@@ -92,6 +99,8 @@ final class MinedNamespace {
     }
 
     func put(_ stored: [Stored], _ id: String, from source: String) { conversations[Self.key(source, id)] = stored }
+
+    func release(_ title: String) { titles.remove(title) }
 
     /// Reserves a title, with a number if it is in use, because a namespace holds each title once.
     func reserve(_ title: String) -> String {

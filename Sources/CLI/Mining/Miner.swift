@@ -39,7 +39,7 @@ package final class Miner {
     var summary = MineSummary()
     let options: Options
     private let connect: Connect
-    private let filter: CredentialFilter?
+    let filter: CredentialFilter?
     private let progress = ProgressLine()
     private var connection: (store: StoreClient, importer: Importer)?
     private var author: String?
@@ -47,9 +47,9 @@ package final class Miner {
     /// The new memories that have not been sent yet.
     private var batch: [(memory: JSONValue, messages: Int)] = []
     /// The memories whose text the node has refused.
-    private var refusedIDs = Set<String>()
+    private(set) var refusedIDs = Set<String>()
     /// Nil unless a hook started this run.
-    private var deliveries: DeliveryLog?
+    var deliveries: DeliveryLog?
     /// The keys of the pieces that a capture sends, by the id of their memory.
     private var sentKeys: [String: [String]] = [:]
 
@@ -69,6 +69,7 @@ package final class Miner {
         defer { progress.finish() }
         try await ExportReader(format: options.format, messagesMin: options.messagesMin, into: self).read(paths)
         try await flush()
+        summary.refused = refusedIDs.count
         return summary
     }
 
@@ -102,64 +103,19 @@ package final class Miner {
         }
         summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
         try deliveries?.noteAttempt()
-        stored = try await write(parts, of: conversation, id: id, over: stored, in: namespace)
-    }
-
-    /// A removed memory whose messages are unknown is taken to have held all of its time that no other part holds.
-    private func removedKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> Set<String> {
-        let stored = namespace.memories(of: conversation)
-        let known = { namespace.ledger?.removedKeys(of: conversation.id, exceptIn: stored.map(\.id)) ?? [] }
-        for isOwn in [true, false] {
-            guard let (id, until) = namespace.ledger?.undecidedRemovals(from: conversation, isOwn: isOwn) else {
-                continue
-            }
-            let texts = try await texts(of: stored)
-            var rest = conversation
-            rest.removedKeys = isOwn ? [] : known()
-            let keys = rest.keys(until: until, missingFrom: texts, isGuess: !isOwn)
-            namespace.ledger?.exclude(keys, from: conversation.id, isOwn: isOwn, as: id)
-            guard !isOwn, !keys.isEmpty else { continue }
-            fail(
-                "messages of conversation \(conversation.id) up to \(Timestamp.text(until)) are left out, because a "
-                    + "removed memory may have held them; to keep them, run `mneme mine` on its transcript "
-                    + "without --namespace")
+        let replaced = ClientText.replaceable(among: stored, isKnown: conversation.hasRequestCopies)
+        if try await lacksStoredMessages(conversation, parts, stored) {
+            stored += try await append(conversation, id: id, to: stored, in: namespace)
+            if !replaced.isEmpty { fail("conversation \(id) cannot be cleaned, because its transcript is incomplete") }
+            return
         }
-        return known()
-    }
-
-    /// Returns the keys of the pieces that the namespace lacks, although this machine may have captured them before.
-    private func withheldKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
-        guard let log = deliveries else { return [] }
-        let settled = conversation.removedKeys.union(namespace.ledger?.heldKeys ?? [])
-        let sent = log.sentPieces(mayRetry: namespace.ledger?.knowsRemovals == true)
-            .filter { settled.isDisjoint(with: $0.keys) }
-        guard !sent.isEmpty || log.unknownUntil != nil else { return [] }
-        // Parts from a peer or an earlier release are not in the ledger.
-        let texts = try await texts(of: namespace.memories(of: conversation))
-        let lines = Set(texts.values.flatMap { $0.split(whereSeparator: \.isNewline) })
-        var absent = Set(sent.filter { !lines.isSuperset(of: $0.text.split(whereSeparator: \.isNewline)) }.map(\.key))
-        if let until = log.unknownUntil {
-            absent.formUnion(conversation.keys(until: until, missingFrom: texts, isGuess: true))
-        }
-        let keys = conversation.pieces.filter { absent.contains($0.key) && settled.isDisjoint(with: $0.keys) }.map(
-            \.key)
-        if try deliveries?.noteWithheld(keys) == true {
-            fail(
-                "earlier messages of conversation \(conversation.id) are left out of \(namespace.name), because they "
-                    + "may have been captured before and then erased; to keep them, run `mneme mine --redact` on "
-                    + "its transcript")
-        }
-        return keys
-    }
-
-    /// Returns the stored text of each part, by its number.
-    private func texts(of stored: [MinedNamespace.Stored]) async throws -> [Int: String] {
-        var texts: [Int: String] = [:]
-        for memory in stored {
-            let found = try await connected().store.find(memory.id)
-            texts[memory.part, default: ""] += found?["memory"]?.string("content") ?? ""
-        }
-        return texts
+        try await releaseTitles(of: replaced, in: namespace)
+        let refusedCount = refusedIDs.count
+        let kept = stored.filter { part in !replaced.contains { $0.id == part.id } }
+        stored = try await write(parts, of: conversation, id: id, over: kept, in: namespace)
+        guard !replaced.isEmpty else { return }
+        try await flush()
+        if refusedIDs.count == refusedCount { try await retire(replaced, of: id, in: namespace) }
     }
 
     /// Returns the id under which a conversation is stored, or nil if this run has already read the same text. Two
@@ -172,10 +128,11 @@ package final class Miner {
         let opening = MinedNamespace.opening(of: parts[0].text)
         var id = conversation.id.isEmpty ? start.fingerprint : conversation.id
         // A session keeps its id when its first message is taken back, removed, or no longer counts as the user's.
+        let canChangeOpening = conversation.omitted[.otherBranch] != nil || conversation.updatedAt != nil
+        let isSession = conversation.messages[0].key != nil
         let isIDReliable =
             conversation.format == .markdown
-            || (conversation.messages[0].key != nil
-                && (CaptureLedger.isKept(in: namespace.name) || conversation.omitted[.otherBranch] != nil))
+            || (isSession && (CaptureLedger.isKept(in: namespace.name) || canChangeOpening))
         while true {
             let key = MinedNamespace.key(conversation.format.source, id)
             if let earlier = namespace.seen[key] {
@@ -195,19 +152,20 @@ package final class Miner {
     }
 
     /// - Returns: the conversation's memories afterwards.
-    private func write(
-        _ parts: [Conversation.Part], of conversation: Conversation, id: String, over stored: [MinedNamespace.Stored],
-        in namespace: MinedNamespace
+    func write(
+        _ parts: [Conversation.Part], from firstNumber: Int = 1, of conversation: Conversation, id: String,
+        over stored: [MinedNamespace.Stored], in namespace: MinedNamespace
     ) async throws -> [MinedNamespace.Stored] {
         let byPart = Dictionary(grouping: stored, by: \.part)
         var title = byPart[1]?.first?.title
         var current: [MinedNamespace.Stored] = []
-        for (number, part) in zip(1..., parts) where !part.text.isEmpty {
+        for (number, part) in zip(firstNumber..., parts) where !part.text.isEmpty {
             let fingerprint = part.text.fingerprint
             let metadata = JSONValue.present([
                 "mined_from": .string(conversation.format.source), "mined_id": .string(id),
                 "mined_part": .count(number), "mined_hash": .string(fingerprint),
                 "mined_updated_at": .optional(conversation.updatedAt.map { Timestamp.text($0) }),
+                ClientText.versionField: conversation.format == .claudeCode ? 2 : nil,
             ])
             let candidates = byPart[number] ?? []
             summary.messagesKept += part.messages
@@ -243,7 +201,7 @@ package final class Miner {
         let rest = stored.filter { !used.contains($0.id) }
         summary.edited += (current + rest).count(where: \.isEdited)
         for memory in rest where !memory.isEdited {
-            try await archive(memory)
+            try await archive(memory, because: "no longer in the imported conversation")
             namespace.ledger?.set([], of: memory.id, in: id)
         }
         return current + rest.filter(\.isEdited)
@@ -251,7 +209,7 @@ package final class Miner {
 
     // MARK: The store
 
-    private func connected() async throws -> (store: StoreClient, importer: Importer) {
+    func connected() async throws -> (store: StoreClient, importer: Importer) {
         if let connection { return connection }
         let (store, author) = try await connect()
         // With `skip`, a memory that someone stores under the same title during the run is not replaced.
@@ -297,13 +255,7 @@ package final class Miner {
         if CaptureLedger.isKept(in: namespace.name) {
             namespace.ledger = try await ledger(of: namespace.name, in: store)
         }
-        var cursor = ""
-        repeat {
-            let query = [("namespace", namespace.name), ("limit", "500"), ("cursor", cursor)]
-            let page = try await store.get("/api/v1/memories", query)
-            page.rows("memories").forEach(namespace.add)
-            cursor = page.string("next")
-        } while !cursor.isEmpty
+        try await store.forEachRow("/api/v1/memories", "memories", [("namespace", namespace.name)], namespace.add)
         try await namespace.ledger?.addRemovals(from: store)
     }
 
@@ -343,7 +295,7 @@ package final class Miner {
         return MinedNamespace.Stored(memory)
     }
 
-    private func flush() async throws {
+    func flush() async throws {
         try await sendBatch()
         if !sentKeys.isEmpty { try deliveries?.noteDelivery(except: Set(refusedIDs.flatMap { sentKeys[$0] ?? [] })) }
         for namespace in namespaces.values {
@@ -405,10 +357,10 @@ package final class Miner {
         }
     }
 
-    private func archive(_ old: MinedNamespace.Stored) async throws {
+    func archive(_ old: MinedNamespace.Stored, because reason: String) async throws {
         guard !options.isDryRun else { return }
         do {
-            let body: JSONValue = ["ids": [.string(old.id)], "reason": "no longer in the imported conversation"]
+            let body: JSONValue = ["ids": [.string(old.id)], "reason": .string(reason)]
             summary.archived += try await connected().store.send("POST", "/api/v1/archive", body).integer("count")
         } catch let error as ErrorResponse {
             fail("cannot archive '\(old.title)', which its conversation no longer has: \(error)")

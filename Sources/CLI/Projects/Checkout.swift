@@ -4,6 +4,7 @@ import Foundation
 import JSON
 import PersonalNode
 import Posix
+import StoreAccess
 
 /// What a directory and its Git repository say about their project.
 public struct Checkout: Sendable {
@@ -22,6 +23,11 @@ public struct Checkout: Sendable {
     /// Nil outside a repository.
     public private(set) var gitDirectory: String?
 
+    /// If the directory is in a repository that Git cannot read: the cause and the remedy. Its project is then unknown.
+    public private(set) var gitFailure: String?
+    /// The identity that the directory would have outside its repository, unless it is the main worktree.
+    private(set) var subdirectory: ProjectIdentity?
+
     public init(_ directory: String = ".") {
         self.init(Self.resolved(directory), clones: Self.localClonesMax)
         guard let named = identity, named.name.lowercased() == "global" else { return }
@@ -35,12 +41,14 @@ public struct Checkout: Sendable {
         guard paths.count == 3, paths[0] != Self.home else {
             root = directory
             identity = Self.identity(ofPath: directory)
+            if paths.count != 3 { gitFailure = Self.gitFailure(in: directory) }
             return
         }
         let (top, common) = (paths[0], URL(fileURLWithPath: paths[2]))
         let main = common.lastPathComponent.hasPrefix(".") ? common.deletingLastPathComponent() : common
         root = paths[1] == paths[2] || main.path == Self.home ? top : main.path
         gitDirectory = common.path
+        if directory != root { subdirectory = Self.identity(ofPath: directory) }
         let settings = GitSettings(in: top)
         configuredNamespace = settings.project
         let origin = settings.url(ofRemote: "origin")
@@ -61,6 +69,22 @@ public struct Checkout: Sendable {
         } else if let bare = Self.identity(ofPath: source) {
             identity = ProjectIdentity(name: name, address: bare.address)
         }
+    }
+
+    private static func gitFailure(in directory: String) -> String? {
+        // In a linked worktree or a submodule, `.git` is a file.
+        let top = ancestry(of: directory).prefix { $0 != home }.first {
+            access($0 + "/.git/HEAD", F_OK) == 0 || (errno != ENOENT && Files.exists($0 + "/.git"))
+        }
+        guard let top, git(["rev-parse", "--git-dir"], in: top).isEmpty else { return nil }
+        var remedy = "Git cannot read it. To see why, run: git -C \(top.shellWord) status"
+        if git(["--version"], in: "/").isEmpty {
+            remedy = "Git is not installed. Install it"
+        } else if [top, top + "/.git"].contains(where: { Files.status($0)?.st_uid != geteuid() }) {
+            remedy =
+                "another user owns it. If you trust it, run: git config --global --add safe.directory \(top.shellWord)"
+        }
+        return "the project of the repository \(top) is unknown, because \(remedy) (or give --namespace)"
     }
 
     /// Returns the only remote, or else the one that last identified the project. That one may be a template if the
@@ -94,7 +118,9 @@ public struct Checkout: Sendable {
     /// Returns whether `mneme store` and `mneme consolidate` use the project, because their default namespace, the bare
     /// name, can be that of another project.
     public func replacesDefaultNamespace(in client: MemoryClient) async -> Bool {
-        await replaces(CallerIdentity.defaultNamespace(), in: client)
+        let isProject = await replaces(CallerIdentity.defaultNamespace(), in: client)
+        if !isProject, let gitFailure { Console.error("warning: " + gitFailure) }
+        return isProject
     }
 
     func replaces(_ name: String, in client: MemoryClient) async -> Bool {
@@ -145,6 +171,8 @@ public struct Checkout: Sendable {
         let path = earlier.address.hasPrefix("~") ? Self.home + earlier.address.dropFirst() : earlier.address
         return !earlier.isRemote && (path == root || (mayHaveMoved && access(path, F_OK) != 0))
     }
+
+    func hasRecorded(_ identity: ProjectIdentity) -> Bool { recordedIdentities.contains(identity) }
 
     /// Distinguishes the directory from its clones and copies, and stays the same if it is moved.
     var fingerprint: String { status("%i %.9W") }

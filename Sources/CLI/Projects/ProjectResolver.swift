@@ -61,8 +61,10 @@ public struct ProjectResolver: Sendable {
 
     private let registry: ProjectRegistry
 
-    public init(_ destination: Destination, options: ClientOptions) {
-        self.init(NodeLink(destination, options: options, capabilities: ServerCapabilities()))
+    public init(_ destination: Destination, options: ClientOptions, waitsForRestarts: Bool = true) {
+        self.init(
+            NodeLink(
+                destination, options: options, capabilities: ServerCapabilities(), waitsForRestarts: waitsForRestarts))
     }
 
     package init(_ link: NodeLink) { registry = ProjectRegistry(link: link) }
@@ -71,6 +73,7 @@ public struct ProjectResolver: Sendable {
     public func connect() async throws { _ = try await registry.link.request("/livez") }
 
     public func project(of checkout: Checkout, to intent: Intent) async throws -> Project {
+        if let failure = checkout.gitFailure { throw CallFailure(failure) }
         if let namespace = checkout.configuredNamespace {
             return Project(namespace: namespace, reason: "`git config mneme.project` names it")
         }
@@ -99,8 +102,10 @@ public struct ProjectResolver: Sendable {
         if let notice = project.notice { return notice }
         guard let identity = checkout.identity, checkout.configuredNamespace == nil else { return nil }
         let lowercase = ProjectIdentity(name: identity.name.lowercased(), address: identity.address)
-        for other in checkout.earlierIdentities + [lowercase] where other != identity {
+        // While Git failed, release 0.3.0 took each directory of a repository for a project.
+        for case let other? in checkout.earlierIdentities + [lowercase, checkout.subdirectory] where other != identity {
             let entry = try await registry.entry(other.name)
+            if other == checkout.subdirectory, entry.namespace(of: other) == nil { continue }
             let unregistered = [other.name + "/" + other.qualifier, entry.version == nil ? other.name : nil]
             for case let namespace? in [entry.namespace(of: other)] + unregistered {
                 guard namespace != "global", !(project.namespace + "/").hasPrefix(namespace + "/"),
@@ -221,12 +226,8 @@ public struct ProjectResolver: Sendable {
             let namespace = source.namespace(of: other) ?? listed
             let project = Project(namespace: namespace, reason: "the store has it registered for \(other.address)")
             if other.address == identity.address || identity.isMirror(of: other) { return Choice(project, .existing) }
-            // A renamed remote looks the same as a new project that began as a clone, so only own memories follow.
-            let writer = source.soleWriters[namespace]
-            if checkout.hasLeft(other, mayHaveMoved: writer == nil) || (writer != "" && writer == checkout.fingerprint)
-            {
-                return Choice(project, .inherited)
-            }
+            if Self.inherits(checkout, namespace, of: other, source) { return Choice(project, .inherited) }
+            guard checkout.hasRecorded(other) else { continue }
             named.notice =
                 named.notice
                 ?? "This repository no longer uses \(namespace), because it may be a new project that began as a clone. "
@@ -250,6 +251,17 @@ public struct ProjectResolver: Sendable {
             + (checkout.gitDirectory == nil
                 ? Self.command(toMove: others, to: apart.namespace) : checkout.command(toUse: others))
         return Choice(apart, .new)
+    }
+
+    /// Returns whether the namespace of an earlier identity follows a checkout. A renamed remote looks the same as a new
+    /// project that began as a clone, and in containers several repositories have one path. Only own memories follow.
+    private static func inherits(
+        _ checkout: Checkout, _ namespace: String, of earlier: ProjectIdentity, _ source: Entry
+    ) -> Bool {
+        let writer = source.soleWriters[namespace]
+        if writer != "", writer == checkout.fingerprint { return true }
+        let wasThere = checkout.hasRecorded(earlier) || source.adoptedAt != nil
+        return wasThere && checkout.hasLeft(earlier, mayHaveMoved: writer == nil)
     }
 
     /// Handles a namespace whose old memories can be those of either project. Each gets a namespace below it, from which

@@ -1,5 +1,6 @@
 import JSON
 
+/// Reads the fields of responses, and builds requests.
 extension JSONValue {
     /// Reads a field of a response. A missing field reads as empty.
     package func string(_ key: String) -> String { self[key]?.stringValue ?? "" }

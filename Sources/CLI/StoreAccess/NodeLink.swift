@@ -31,6 +31,7 @@ package actor NodeLink {
         var reason: String
         var mayHaveTakenEffect = false
         var isListening = true
+        var isDiskFull = false
     }
 
     /// How long to wait for an unresponsive node before trying the next. The timeout doubles each round, to allow for
@@ -48,9 +49,14 @@ package actor NodeLink {
     private var preferred = 0
     private var isReached = false
     private var hasFailed = false
-    private var waitsForRestarts = true
+    private var waitsForRestarts: Bool
 
-    package init(_ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities) {
+    /// - Parameter waitsForRestarts: If false, a call fails as soon as every node has refused the connection or the key.
+    package init(
+        _ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities,
+        waitsForRestarts: Bool = true
+    ) {
+        self.waitsForRestarts = waitsForRestarts
         self.destination = destination
         self.options = options
         var query = QueryString()
@@ -79,13 +85,15 @@ package actor NodeLink {
     /// Sets the default namespace of later calls.
     package func use(project: String?) { self.project = project }
 
-    /// Calls a route of the HTTP API, with POST if there is a body. The body of a refusal is returned as null.
+    /// Calls a route of the HTTP API, with POST if there is a body. The body of a refusal is returned as null, and a
+    /// write for which no node has disk space gets the status 507.
     package func request(_ target: String, _ body: JSONValue? = nil) async throws -> (status: Int, body: JSONValue) {
         let request = ClientRequest(
             method: body == nil ? "GET" : "POST", target: target, body: body?.encoded(),
             idempotencyKey: body.map { _ in IdempotencyKey.random() })
         let response: HTTPResponse
         do { response = try await sendInRounds(request, waiting: .zero) } catch {
+            if error.isDiskFull { return (507, .null) }
             hasFailed = !Task.isCancelled
             throw CallFailure("cannot reach the memory store: \(error.reason)\nNothing was written.")
         }
@@ -159,6 +167,7 @@ package actor NodeLink {
                     preferred = (preferred + 1) % connections.count
                 }
             }
+            if let full = failures.values.first(where: \.isDiskFull) { throw full }
             let keepsWaiting = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortTimeout)
             if case .cluster = destination, !keepsWaiting, !failures.values.contains(where: \.isListening) { break }
             do { try await Task.sleep(for: pause) } catch { break }
@@ -184,11 +193,11 @@ package actor NodeLink {
             throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt, isListening: isInDoubt)
         }
         if !request.target.hasPrefix(MCPHandler.path), ![401, 429].contains(response.status), !response.requiresTLS {
-            // Neither a full disk nor a low feature level ends by waiting. Only the text identifies the latter.
-            let isFinal =
-                response.status < 500 || response.status == 507 || response.bodyText.contains("needs feature level")
-            guard isFinal else {
-                throw Failure(reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))")
+            // Neither a low feature level nor a full disk ends by waiting. Only the text tells them from an outage.
+            guard response.status < 500 || response.bodyText.contains("needs feature level") else {
+                throw Failure(
+                    reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))",
+                    isDiskFull: request.target == "/api/v2/write" && response.bodyText.contains("nearly full"))
             }
             return response
         }

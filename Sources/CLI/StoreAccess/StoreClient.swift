@@ -43,6 +43,16 @@ package struct StoreClient: Sendable {
 
     package var agentID: String { options.agentID ?? "" }
 
+    /// Returns the agent to whom the key belongs, or `agentID` if the store has no keys.
+    package func agentOfKey() async throws -> String {
+        do {
+            let key = try await get("/api/v2/whoami")
+            return key.string("id").isEmpty ? agentID : key["agent_id"]?.stringValue ?? agentID
+        } catch let refused as ErrorResponse where refused.status == 404 {
+            return agentID
+        }
+    }
+
     /// Runs `body` on each shard of a fleet that owns a part of a namespace's subtree, or else once on this store.
     package func onEachShard<Value>(
         within namespace: String? = nil, _ body: (StoreClient) async throws -> Value
@@ -151,6 +161,18 @@ package struct StoreClient: Sendable {
             if page.rows(key).count < wanted || (offset == 0 && cursor.isEmpty) { break }
         }
         return rows
+    }
+
+    /// Passes on every row of a list, and holds only one page at a time.
+    package func forEachRow(
+        _ path: String, _ key: String, _ query: [(String, String?)], _ body: (JSONValue) -> Void
+    ) async throws {
+        var cursor = ""
+        repeat {
+            let page = try await get(path, query + [("limit", "500"), ("cursor", cursor)])
+            page.rows(key).forEach(body)
+            cursor = page.string("next")
+        } while !cursor.isEmpty
     }
 
     package func memories(namespace: String?, tier: String? = nil, limit: Int) async throws -> [JSONValue] {

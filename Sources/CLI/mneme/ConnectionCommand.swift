@@ -28,6 +28,7 @@ struct ConnectionCommand: ParsableCommand {
 
     private static func announceDefault(_ name: String) {
         print("'\(name)' is now the default for your commands, and for your agents once they restart.")
+        print("To restart Codex, also run: codex app-server daemon stop")
         for variable in [SavedConnection.endpointsVariable, SavedConnections.variable]
         where ProcessInfo.processInfo.environment[variable]?.isEmpty == false {
             Console.error("warning: \(variable) overrides the default in this shell; run: unset \(variable)")
@@ -139,19 +140,29 @@ struct ConnectionCommand: ParsableCommand {
 /// The connection that this process uses. It is put into the environment, where every client and child process finds it.
 enum ActiveConnection {
     private static let chosen = Mutex<String?>(nil)
+    /// The default at the start of this process, if it named no store.
+    private static let followed = Mutex<String?>(nil)
+
+    /// The environment before a connection was put into it. `choose` reads it first.
+    static let shellEnvironment = ProcessInfo.processInfo.environment
 
     /// The name of the connection, or nil if endpoints were given or there is no default.
     static var name: String? { chosen.withLock { $0 } }
 
     /// Chooses the first of `--endpoints`, `--connection`, `MNEME_ENDPOINTS`, `MNEME_CONNECTION` and the default.
     static func choose(_ flag: String?, endpoints: String?) throws {
+        _ = shellEnvironment
         guard flag == nil || endpoints == nil else { throw ValidationError("give either --endpoints or --connection") }
         guard flag != "" else { throw ValidationError("--connection is empty; give the name of a connection") }
         let hasEndpoints = ClientArguments.areNamed(endpoints)
         guard name == nil, flag != nil || !hasEndpoints else { return }
         let environment = ProcessInfo.processInfo.environment
         let saved = try SavedConnections(environment)
-        guard let wanted = saved.resolving(flag ?? environment[SavedConnections.variable]) else { return }
+        let named = flag ?? environment[SavedConnections.variable] ?? ""
+        if ["", SavedConnections.followsDefault].contains(named) {
+            followed.withLock { $0 = saved.defaultName ?? SavedConnections.personal }
+        }
+        guard let wanted = saved.resolving(named) else { return }
         var variables = try saved.connection(named: wanted)?.variables ?? [:]
         // The key and the certificates in the environment belong to the endpoints in it.
         for variable in [
@@ -175,6 +186,15 @@ enum ActiveConnection {
         for (variable, value) in variables { setenv(variable, value, 0) }
         setenv(SavedConnections.variable, wanted, 1)
         chosen.withLock { $0 = wanted }
+    }
+
+    /// Returns what to tell the user if this process followed a default that has changed since.
+    static func changeOfDefault() throws -> String? {
+        guard let former = followed.withLock({ $0 }) else { return nil }
+        let present = try SavedConnections(ProcessInfo.processInfo.environment).defaultName ?? SavedConnections.personal
+        guard present != former else { return nil }
+        return "The default connection is now '\(present)', but this agent still uses '\(former)'. Restart its client; "
+            + "for Codex, also run: codex app-server daemon stop"
     }
 
     /// Returns the store of this user's memory commands.

@@ -60,7 +60,14 @@ struct DoctorCommand: AsyncParsableCommand {
         if case .directory(let path) = trust { examination.certificates = path }
         if client.endpoints == nil, client.connection == nil, dataDirectory == nil {
             examination.otherStores = await Self.otherStores(orServerAt: local)
+            examination.agentEnvironment = ActiveConnection.shellEnvironment
         }
+        if examination.agentEnvironment != nil || client.connection == SavedConnections.personal {
+            examination.personal = PersonalCommand.node.directory
+        }
+        let endpoints = nodes.endpoints.map(\.description).joined(separator: ",").shellWord
+        let flags = "--endpoints \(endpoints)" + (client.certs.map { " --certs \($0.shellWord)" } ?? "")
+        examination.storeFlags = (areNamed ? ActiveConnection.name : nil).map { "--connection \($0)" } ?? flags
 
         let progress = ProgressLine()
         progress.show("checking")

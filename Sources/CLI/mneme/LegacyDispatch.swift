@@ -16,8 +16,8 @@ enum LegacyDispatch {
 
     /// - Returns: nil if the command ran. If the user asked for help instead, the arguments that make ArgumentParser
     ///   print it.
-    static func run(_ words: [String], isCapture: Bool = false) async throws -> [String]? {
-        var host = HostContext(
+    static func run(_ words: [String]) async throws -> [String]? {
+        let host = HostContext(
             isCalledAsAIMemory: Mneme.isCalledAsAIMemory, personal: PersonalCommand.node,
             connect: { words in
                 let client: ClientArguments
@@ -27,7 +27,6 @@ enum LegacyDispatch {
                 return (try await client.memoryEndpoints(), client.options(agentID: nil))
             },
             localTime: { try LocalTime.begin($0) }, serve: { try await serve($0, in: $1) })
-        host.isCapture = isCapture
         do { return try await Program.run(words, in: host) } catch let failure as CommandFailure {
             if !Mneme.isCalledAsAIMemory, let problem = failure.usageProblem {
                 throw UsageError(path: problem.path, message: problem.message)

@@ -9,6 +9,8 @@ import Mining
 import PersonalNode
 import Posix
 import Projects
+import StoreAccess
+import Synchronization
 
 extension MCPCommand {
     /// `mneme mcp hook`: handles one lifecycle event of a client. It always exits with 0, because other codes make
@@ -23,15 +25,20 @@ extension MCPCommand {
         var file: String?
         @Option(help: "Seconds after which the hook gives up.") var timeout = 2.0
 
+        /// Tells the user that a conversation starts without memories. It is set while such a start waits for the store.
+        private static let reportFailure = Mutex<(@Sendable (String) -> Void)?>(nil)
+
         func run() async {
             DispatchQueue.global().asyncAfter(deadline: .now() + min(max(0, timeout), 3_600)) { [timeout] in
                 Console.error("mneme: the hook gave up after \(timeout) s; if this recurs, run: mneme doctor")
+                Self.reportFailure.withLock { $0.take() }?("the store did not answer within \(timeout) s")
                 _exit(ExitStatus.success)
             }
             do {
                 try await handle(JSONValue.parse(Array(FileHandle.standardInput.readToEnd() ?? Data())))
             } catch {
                 Console.error(block: "mneme: the hook did nothing: \(error)")
+                Self.reportFailure.withLock { $0.take() }?(String("\(error)".prefix { $0 != "\n" }))
             }
         }
 
@@ -57,39 +64,50 @@ extension MCPCommand {
                 if name == "Stop", let failure = captureFailure() { respond(to: name, with: nil, notices: [failure]) }
                 // A session can end without a new turn.
                 if name != "Stop" { try DeliveryLog.begin() }
-                return try startCapture(of: Checkout.resolved(transcript, in: directory), server)
+                return try startCaptures(of: Checkout.resolved(transcript, in: directory), server)
             }
-            let options = server.client.options(agentID: server.agentId ?? environment["AI_MEMORY_AGENT_ID"])
-            let (project, notices): (String, [String])
-            do { (project, notices) = try await self.project(of: server, isStart: action == .list) } catch let conflict
-                as ProjectConflict where action == .list
-            {
-                respond(to: name, with: nil, notices: [conflict.description])
-                throw conflict
-            }
-            let session = HookSession(event["session_id"]?.stringValue, of: client, in: PersonalCommand.node.directory)
-            let context = HookContext(try server.destination(), options: options, project: project, session: session)
-            let (prompt, isResumed) = (event["prompt"]?.stringValue ?? "", event["source"] == "resume")
-            let added = try await action == .list ? context.atStart(isResumed: isResumed) : context.forPrompt(prompt)
-            respond(to: name, with: added.text, notices: notices + added.notices)
+            try await addMemories(for: event, named: name, action, server)
         }
 
-        /// Returns the namespace and, at the start of a conversation, what the user should know.
-        private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notices: [String]) {
-            var (namespace, notices) = (server.namespace ?? "", [String?]())
-            if server.namespace == nil {
-                async let described = Checkout()
-                let resolver = ProjectResolver(try server.destination(), options: server.client.options(agentID: nil))
-                try await resolver.connect()
-                let checkout = await described
-                let project = try await resolver.project(of: checkout, to: .read)
-                namespace = project.namespace
-                if isStart { notices.append(try await resolver.notice(for: checkout, project)) }
+        private func addMemories(
+            for event: JSONValue, named name: String, _ action: HookAction, _ server: Serve
+        )
+            async throws
+        {
+            // A subagent has the id of its parent's conversation, but not the memories that were given to it.
+            let isSubagent = name == "SubagentStart"
+            let isStart = action == .list && !isSubagent
+            if isStart {
+                let report: @Sendable (String) -> Void = { cause in
+                    respond(to: name, with: nil, notices: ["The agent gets no memories (see `mneme doctor`): \(cause)"])
+                }
+                Self.reportFailure.withLock { $0 = report }
             }
-            if isStart, client.hookEvents.contains(where: { $0.action == .capture }) {
-                notices.append(captureFailure())
-            }
-            return (namespace, notices.compactMap { $0 })
+            let (project, notice) = try await project(of: server, isStart: isStart)
+            let id = isSubagent ? nil : event["session_id"]?.stringValue
+            let session = HookSession(id, of: client, in: PersonalCommand.node.directory)
+            let agent = server.agentId ?? ProcessInfo.processInfo.environment["AI_MEMORY_AGENT_ID"]
+            let context = HookContext(
+                try server.destination(), options: server.client.options(agentID: agent), project: project,
+                session: session)
+            let added =
+                try await action == .list
+                ? context.atStart(isResumed: event["source"] == "resume") : context.forPrompt(event.string("prompt"))
+            Self.reportFailure.withLock { $0 = nil }
+            let failure = isStart && client.hookEvents.contains { $0.action == .capture } ? captureFailure() : nil
+            respond(to: name, with: added.text, notices: [notice, failure].compactMap { $0 } + added.notices)
+        }
+
+        /// Returns the namespace and, at the start of a conversation, what the user should know about it.
+        private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notice: String?) {
+            if let namespace = server.namespace { return (namespace, nil) }
+            async let described = Checkout()
+            let resolver = ProjectResolver(
+                try server.destination(), options: server.client.options(agentID: nil), waitsForRestarts: false)
+            try await resolver.connect()
+            let checkout = await described
+            let project = try await resolver.project(of: checkout, to: .read)
+            return (project.namespace, isStart ? try await resolver.notice(for: checkout, project) : nil)
         }
 
         private func captureFailure() -> String? {
@@ -127,8 +145,11 @@ extension MCPCommand {
                 "\(file.path) has no entry that starts `mneme mcp`; run: mneme mcp install --client \(client)")
         }
 
-        /// Starts the capture in a session of its own, so that the client neither waits for it nor ends it.
-        private func startCapture(of transcript: String, _ server: Serve) throws {
+        /// Starts the capture, and retries earlier ones. Each has a session of its own, so that the client neither waits
+        /// for it nor ends it.
+        private func startCaptures(of transcript: String, _ server: Serve) throws {
+            // A client writes no transcript if nothing was said, or if the user has turned that off.
+            guard access(transcript, F_OK) == 0 || errno != ENOENT else { return }
             let directory = PersonalCommand.node.directory
             try directory.prepare()
             let log = CaptureLog(in: directory.path)
@@ -140,9 +161,18 @@ extension MCPCommand {
                 ("--connection", ClientArguments.areNamed(server.client.endpoints) ? nil : SavedConnections.personal),
             ]
             let words = options.compactMap { flag, value in value.map { "\(flag)=\($0)" } }
-            _ = try ChildProcess(
-                executable: SystemText.ownExecutable(), arguments: ["mcp", "capture"] + words + ["--", transcript],
-                outputPath: log.path, input: STDIN_FILENO)
+            let endpoints = try server.destination().endpoints.map(\.description).sorted()
+            let queue = PendingCapture.queue(for: [client.rawValue, file ?? ""] + words + endpoints)
+            func start(_ capture: PendingCapture, output: String) throws {
+                guard chdir(capture.directory) == 0 else { throw ToolError("enter \(capture.directory)", errno: errno) }
+                let arguments = ["mcp", "capture", "--queue=\(queue)"] + words + ["--", capture.transcript]
+                _ = try ChildProcess(
+                    executable: SystemText.ownExecutable(), arguments: arguments, outputPath: output,
+                    input: STDIN_FILENO)
+            }
+            let own = PendingCapture(transcript, in: ".", queue: queue)
+            try start(own, output: log.path)
+            for capture in try own.retries() { try start(capture, output: log.retryPath) }
         }
     }
 }

@@ -117,6 +117,11 @@ extension MCPCommand {
             if let file = target.hooks, let change = try hookChange(in: file, entry, &notes) {
                 changes.append((file, change))
             }
+            if target.client == .claude, let settings = target.client.hooksPath(environment) {
+                notes.append(
+                    "Unless you allow the tools, claude asks before it uses them, and `claude -p` denies them. To allow "
+                        + #"them, put "permissions": {"allow": ["mcp__mneme"]} into \#(settings)"#)
+            }
             try ActiveConnection.choose(nil, endpoints: nil)
             if endpoints == nil, connection == nil {
                 let own = await ActiveConnection.store()
@@ -144,6 +149,7 @@ extension MCPCommand {
                 // Cursor may start a user-wide server outside the project, and expands this placeholder.
                 entry.environment["MNEME_PROJECT_DIR"] = "${workspaceFolder}"
             }
+            if target.client == .claude, entry[.profile] == "agent" { entry.alwaysLoads = old?.alwaysLoads ?? true }
             if let agentId { entry[.agentID] = try CallerIdentity.agentID(flag: agentId) }
             let saved = try SavedConnections(environment)
             let givenCertificates = try chooseStore(of: &entry, among: saved)
@@ -209,8 +215,8 @@ extension MCPCommand {
             if hooks == true, target.client == .cursor {
                 notes.append("cursor gets memories only at the start of a conversation, not with each prompt.")
             }
-            if hooks == true || capture == true, target.client == .codex {
-                notes.append("If codex asks you to review new hooks, approve them with /hooks.")
+            if target.client == .codex {
+                notes.append("codex skips new and changed hooks until you approve them: start it, and enter /hooks.")
             }
             return .hooks(HookSet(actions, executable: entry.command, entryPath: target.entries.path))
         }

@@ -4,7 +4,7 @@ import Testing
 /// What the hooks give to a conversation and what they capture of it, with a node that has no model.
 struct HookMemoryTests {
     /// Runs a script in the repository `shop`. `say ROLE TEXT` extends a transcript, and `capture` lists what is stored.
-    private func shell(_ lines: String) async throws {
+    func shell(_ lines: String) async throws {
         try await ProcessFixture.run { fixture in
             try await fixture.startNode(1)
             let head = #"""
@@ -289,7 +289,7 @@ struct HookMemoryTests {
         try await shell(
             """
             git config mneme.project shop; say user Hello; say assistant Noted; MNEME_ENDPOINTS=\(node.endpoint)
-            mneme mcp capture s.jsonl | grep '2 kept'; mneme mcp capture s.jsonl | grep '0 kept'
+            mneme mcp capture s.jsonl | grep '2 kept'; fails '0 kept' mneme mcp capture s.jsonl
             """)
     }
 
@@ -323,6 +323,20 @@ struct HookMemoryTests {
             mneme erase --api-key $admin --no-wait $(holder swordfish)
             say user Thanks; capture; lacks swordfish stored; grep -q Thanks stored
             """)
+    }
+
+    @Test func `a subagent gets the rules that its parent has, and a refusal is reported at the start`() async throws {
+        try await shell(
+            #"""
+            mneme remember 'Never push without asking'
+            hook a SessionStart '"source":"startup"' | grep 'Never push'
+            hook a SubagentStart '"agent_id":"b"' | grep 'Never push.*SubagentStart'
+            prompt a push | lacks .
+            mneme keys create --agent ada --may admin
+            hook b SessionStart '"source":"startup"' | grep 'systemMessage.*401'
+            prompt b push | lacks .
+            fails 'claude refuses its key' mneme doctor
+            """#)
     }
 
     @Test func `a first prompt that was taken back leaves neither text nor title`() async throws {

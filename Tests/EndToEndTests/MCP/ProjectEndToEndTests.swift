@@ -34,6 +34,24 @@ import Testing
             """)
     }
 
+    @Test func `a repository that Git cannot read is not taken for its folder`() async throws {
+        try await shell(
+            """
+            mkdir workspace
+            keep workspace Tuesdays
+            mv workspace earlier
+            repo workspace git@git.test:globex/billing.git
+            call list | PATH=/nonexistent at workspace agent | grep 'Git is not installed'
+            cp workspace/.git/config sound
+            echo '[' >> workspace/.git/config
+            says 'Git cannot read it' list workspace
+            lacks Tuesdays said
+            cp sound workspace/.git/config
+            says 'project move workspace billing' list workspace
+            lacks Tuesdays said
+            """)
+    }
+
     @Test func `a repository named global keeps its memories to itself`() async throws {
         try await shell("repo Global; repo a; keep Global Tuesdays; says Tuesdays list Global; says Nothing list a")
     }

@@ -262,16 +262,16 @@ class Upgrade(Case):
         self.assertTrue(self.user.store_files_with("swordfish"))
         self.upgrade()
         self.user.talk(f"{CLAUDE} --continue Two", "Second")
-        findings = self.findings("conversations")
+        findings = self.findings("capture")
         self.user.shell("mneme personal stop")
-        self.assertEqual(self.findings("conversations"), findings)
+        self.assertEqual(self.findings("capture"), findings)
         for found in findings:
             self.user.shell(found["advice"])
         self.user.talk(f"{CLAUDE} --continue Three", "Third")
         continued = said("Continued", "First", "Two", "Second", "Three", "Third")
         self.assertEqual(self.user.texts(), [said("Ended", "First"), "[assistant]: First\n", continued])
         self.assert_secret_is_gone()
-        self.assertEqual(self.findings("conversations"), [])
+        self.assertEqual(self.findings("capture"), [])
 
     def test_a_turn_that_was_erased_after_an_edit_stays_out(self) -> None:
         with CodexServer(self.user) as codex:

@@ -5,8 +5,8 @@ import Posix
 /// A minimal connection to a SQLite file, with its prepared statements.
 ///
 /// It is not thread-safe, so its owner must serialise access.
-final class SQLiteFile {
-    enum Value {
+package final class SQLiteFile {
+    package enum Value {
         case integer(Int64)
         case real(Double)
         case text(String)
@@ -14,12 +14,15 @@ final class SQLiteFile {
     }
     enum Mode {
         case read
+        /// The path is a URI.
+        case inspect
         case write
         case create
 
         fileprivate var flags: Int32 {
             switch self {
             case .read: SQLITE_OPEN_READONLY
+            case .inspect: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI
             case .write: SQLITE_OPEN_READWRITE
             case .create: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
             }
@@ -45,6 +48,12 @@ final class SQLiteFile {
         sqlite3_busy_timeout(opened, Self.busyTimeoutMilliseconds)
     }
 
+    /// Opens a database that no process is using, without creating or changing a file beside it.
+    package convenience init(inspecting path: String) throws(ToolError) {
+        let query = DatabaseImportSource.walBytes(path) > 0 ? "?readonly_shm=1" : "?immutable=1"
+        try self.init(DatabaseImportSource.Location(path, query: query).address, .inspect)
+    }
+
     deinit {
         for statement in statements.values { sqlite3_finalize(statement) }
         sqlite3_close_v2(handle)
@@ -62,7 +71,7 @@ final class SQLiteFile {
         try rows(sql, values) { $0.integer(0) }.first ?? nil
     }
 
-    func rows<Result>(
+    package func rows<Result>(
         _ sql: String, _ values: [Value] = [], _ read: (Row) -> Result
     ) throws(ToolError) -> [Result] {
         let statement = try prepared(sql)
@@ -97,13 +106,13 @@ final class SQLiteFile {
         }
     }
 
-    struct Row {
+    package struct Row {
         fileprivate let statement: OpaquePointer
 
         func integer(_ column: Int32) -> Int64? {
             sqlite3_column_type(statement, column) == SQLITE_NULL ? nil : sqlite3_column_int64(statement, column)
         }
-        func text(_ column: Int32) -> String? {
+        package func text(_ column: Int32) -> String? {
             guard let bytes = sqlite3_column_text(statement, column) else { return nil }
             let count = Int(sqlite3_column_bytes(statement, column))
             return String(decoding: UnsafeBufferPointer(start: bytes, count: count), as: UTF8.self)

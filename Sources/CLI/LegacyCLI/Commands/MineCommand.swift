@@ -33,7 +33,6 @@ enum MineCommand {
         options.messagesMin = call.count("min-messages")
         options.redacts = call.flag("redact")
         options.isDryRun = call.flag("dry-run")
-        options.isCapture = call.host.isCapture
         let miner = try Miner(options) {
             let store = try await call.collectedStore()
             return (store, try await call.importingAgent(in: store))
@@ -76,7 +75,7 @@ extension MineSummary {
                 "Imported \(imported) memories from \(conversations) conversations "
                     + "(skipped: \(skippedCount), errors: \(errors))", "Namespace: \(namespace), Tier: \(tier)",
             ]
-            details.insert("Memories: \(created) new, \(updated) updated, \(unchanged) unchanged", at: 0)
+            details.insert(memoryCounts, at: 0)
             if !isLegacy, call["namespace"] == nil {
                 details.append(
                     "Agents recall from their project and from global. To put these texts there, "
@@ -87,56 +86,5 @@ extension MineSummary {
         // Scripts read the standard output of `ai-memory`.
         call.print(lines: isLegacy ? lines : lines + details)
         if isLegacy { details.forEach { Console.error($0) } }
-    }
-
-    private var messagesRead: Int { omitted.values.reduce(messagesKept, +) }
-
-    private var document: JSONValue {
-        let leftOut = omitted.filter { $0.value > 0 }.reduce(JSONValue.object(JSONObject())) {
-            $0.adding($1.key.rawValue, .count($1.value))
-        }
-        return [
-            "total_conversations": .count(conversations), "too_short": .count(skipped[.tooShort, default: 0]),
-            "total_messages": .count(messagesRead), "messages_kept": .count(messagesKept), "messages_left_out": leftOut,
-            "errors": .count(errors), "expires_at": .nullable(firstExpiry), "other_files": .strings(otherFiles),
-            "credentials_left_out": .count(credentials),
-        ]
-    }
-
-    private func details(messagesMin: Int) -> [String] {
-        var lines = ["Messages: \(messagesRead) read, \(messagesKept) kept, \(messagesRead - messagesKept) left out"]
-        for reason in Omission.allCases where omitted[reason, default: 0] > 0 {
-            lines.append("  \(omitted[reason, default: 0]) \(explanation(of: reason, messagesMin: messagesMin))")
-        }
-        if credentials > 0 { lines.append("Texts left out because they look like credentials: \(credentials)") }
-        if archived > 0 { lines.append("Archived parts that their conversations no longer have: \(archived)") }
-        if edited > 0 { lines.append("Memories that were edited after their import, and keep their text: \(edited)") }
-        if undated > 0 { lines.append("Memories that are dated today, for lack of a readable date: \(undated)") }
-        if !otherFiles.isEmpty {
-            let names = otherFiles.prefix(5).map(Files.name) + (otherFiles.count > 5 ? ["…"] : [])
-            lines.append("Other files, not imported: \(otherFiles.count) (\(names.joined(separator: ", ")))")
-        }
-        if let firstExpiry {
-            let time = firstExpiry.prefix(16).replacing("T", with: " ")
-            lines.append("These memories expire from \(time) UTC on. To keep them, run this again with --tier long.")
-        }
-        return lines
-    }
-
-    private func explanation(of reason: Omission, messagesMin: Int) -> String {
-        switch reason {
-        case .tooShort:
-            "in conversations that are too short (\(skipped[.tooShort, default: 0]) with fewer than \(messagesMin) "
-                + "messages); --min-messages 1 keeps them"
-        case .otherBranch: "replaced by an edited question or a regenerated answer"
-        case .tool: "with only tool calls or tool output"
-        case .thinking: "with only the model's thinking"
-        case .hidden: "hidden, or inserted by the program"
-        case .noText: "without text"
-        case .repeated: "repeated in the input"
-        case .outdated: "in conversations of which a newer copy is stored"
-        case .removed: "captured before, in memories that were removed or are in another namespace"
-        case .failed: "because of errors"
-        }
     }
 }

@@ -116,13 +116,7 @@ enum TransferCommands {
 extension Invocation {
     /// Returns the agent of the caller's key, unless the user has named one. A key may import only that agent's rows.
     func importingAgent(in store: StoreClient) async throws -> String {
-        guard namedAgent == nil, !usesDatabase else { return store.agentID }
-        do {
-            let key = try await store.get("/api/v2/whoami")
-            return key.string("id").isEmpty ? store.agentID : key["agent_id"]?.stringValue ?? store.agentID
-        } catch let refused as ErrorResponse where refused.status == 404 {
-            return store.agentID
-        }
+        namedAgent == nil && !usesDatabase ? try await store.agentOfKey() : store.agentID
     }
 }
 

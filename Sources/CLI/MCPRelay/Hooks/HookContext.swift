@@ -21,7 +21,7 @@ public struct HookContext: Sendable {
     public init(_ destination: Destination, options: ClientOptions, project: String, session: HookSession) {
         var capabilities = ServerCapabilities()
         (capabilities.profile, capabilities.project) = (.agent, project)
-        link = NodeLink(destination, options: options, capabilities: capabilities)
+        link = NodeLink(destination, options: options, capabilities: capabilities, waitsForRestarts: false)
         agentID = AgentIdentity(named: options.agentID).agentID
         self.session = session
     }

@@ -52,9 +52,11 @@ public enum AgentClient: String, CaseIterable, Sendable {
     /// only the transcripts of Claude Code and Codex.
     public var hookEvents: [(name: String, action: HookAction)] {
         switch self {
-        case .claude:
-            [("SessionStart", .list), ("UserPromptSubmit", .recall), ("Stop", .capture), ("SessionEnd", .capture)]
-        case .codex: [("SessionStart", .list), ("UserPromptSubmit", .recall), ("Stop", .capture)]
+        case .claude, .codex:
+            [
+                ("SessionStart", .list), ("SubagentStart", .list), ("UserPromptSubmit", .recall), ("Stop", .capture),
+                ("SessionEnd", .capture),
+            ]
         case .cursor: [("sessionStart", .list)]
         case .gemini: [("SessionStart", .list), ("BeforeAgent", .recall)]
         case .vscode: []

@@ -81,6 +81,18 @@ public struct ClientFile {
         return Set(client.hookEvents.filter { editor.hasHook(for: $0.name) }.map(\.action))
     }
 
+    /// Returns the events whose hooks in this file Codex skips, because its `settings` have no approval for them.
+    public func unapprovedHooks(in settings: ClientFile) throws(ToolError) -> [String] {
+        let editor = json(Self.text(of: try file.read()), section: HookSet.section)
+        let keys = try TOMLConfigEditor(Self.text(of: try settings.file.read()), lineEnd: "\n").keys()
+        return client.hookEvents.map(\.name).filter { event in
+            guard let position = editor.ownHandler(for: event)?.position else { return false }
+            let snakeCase = event.map { $0.isUppercase ? "_" + $0.lowercased() : String($0) }.joined().dropFirst()
+            let names = [path, Checkout.resolved(path)].map { "\($0):\(snakeCase):\(position)" }
+            return !keys.contains { key in key.hasPrefix("hooks.state.") && names.contains { key.contains($0) } }
+        }
+    }
+
     /// Returns the lines that would be removed and added, with keys replaced by their ids, or nil if nothing would
     /// change.
     public func difference(_ change: Change) throws(ToolError) -> String? {

@@ -11,6 +11,8 @@ public struct HookSet: Sendable {
     static let marker = " mcp hook --client "
     /// The client's limit for a hook, which ends by itself well before.
     private static let timeoutSeconds = 10
+    /// Codex warns of a higher limit at the end of a session.
+    private static let codexEndSeconds = 3
 
     let actions: Set<HookAction>
     private let executable: String
@@ -22,10 +24,11 @@ public struct HookSet: Sendable {
         self.entryPath = entryPath
     }
 
-    func handler(for client: AgentClient) -> String {
+    func handler(for event: String, of client: AgentClient) -> String {
         // Clients discard the prompt on exit code 2, which a release without this command would return.
         let line = "\(executable.shellWord)\(Self.marker)\(client) --file \(entryPath.shellWord) || true"
-        let timeout = Self.timeoutSeconds * (client == .gemini ? 1_000 : 1)
+        let seconds = client == .codex && event == "SessionEnd" ? Self.codexEndSeconds : Self.timeoutSeconds
+        let timeout = seconds * (client == .gemini ? 1_000 : 1)
         return #"{"type": "command", "command": \#(ServerEntry.quoted(line)), "timeout": \#(timeout)}"#
     }
 }
@@ -42,7 +45,8 @@ extension JSONConfigEditor {
         }
         for (event, action) in client.hookEvents {
             if let hooks, hooks.actions.contains(action) {
-                editor = try editor.adding(hooks.handler(for: client), to: event, isGrouped: client != .cursor)
+                editor = try editor.adding(
+                    hooks.handler(for: event, of: client), to: event, isGrouped: client != .cursor)
             } else {
                 editor = editor.removingHooks(for: event)
             }
@@ -73,12 +77,15 @@ extension JSONConfigEditor {
         return editor.removingHooks(for: event)
     }
 
-    /// Finds Mneme's handler. `removable` is its group, unless the user has put other handlers there.
-    private func ownHandler(for event: String) -> (handler: ClosedRange<Int>, removable: ClosedRange<Int>)? {
-        for element in value(at: [section, event]).map(elements) ?? [] {
+    /// Finds Mneme's handler. `removable` is its group, unless the user has put other handlers there. `position` is
+    /// the index of the group and that of the handler, as in `1:0`.
+    func ownHandler(for event: String) -> (handler: ClosedRange<Int>, removable: ClosedRange<Int>, position: String)? {
+        let groups = value(at: [section, event]).map(elements) ?? []
+        for group in groups.indices {
+            let element = groups[group]
             let handlers = value(at: ["hooks"], in: element).map(elements) ?? [element]
-            let own = handlers.first { value(at: ["command"], in: $0).map(text)?.contains(HookSet.marker) == true }
-            if let own { return (own, handlers.count == 1 ? element : own) }
+            let own = handlers.firstIndex { value(at: ["command"], in: $0).map(text)?.contains(HookSet.marker) == true }
+            if let own { return (handlers[own], handlers.count == 1 ? element : handlers[own], "\(group):\(own)") }
         }
         return nil
     }

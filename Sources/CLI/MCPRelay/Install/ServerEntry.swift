@@ -33,6 +33,8 @@ public struct ServerEntry: Sendable {
     public private(set) var command: String
     public var arguments = ["mcp"]
     public var environment: [String: String]
+    /// Whether Claude Code gives the tools to the model at once. Otherwise the model must search for them first.
+    public var alwaysLoads: Bool?
     private(set) var url: String?
     /// The variables to delete from the file. Those that are neither here nor in `environment` stay as they are.
     private(set) var removedVariables = Set<String>()
@@ -58,6 +60,7 @@ public struct ServerEntry: Sendable {
         arguments = json["args"]?.arrayValue?.map { $0.stringValue ?? $0.text } ?? []
         environment = [:]
         for member in json["env"]?.objectValue?.members ?? [] { environment[member.key] = member.value.stringValue }
+        alwaysLoads = json["alwaysLoad"]?.boolValue
         url = Self.urlKeys.compactMap { json[$0]?.stringValue }.first
     }
 
@@ -140,12 +143,16 @@ public struct ServerEntry: Sendable {
     var json: String {
         let variables = JSONObject(environment.map { ($0.key, JSONValue.string($0.value)) })
         let rest = variables.isEmpty ? "" : #", "env": \#(variables.text)"#
-        return #"{"type": "stdio", "command": \#(Self.quoted(command)), "args": \#(argumentList)\#(rest)}"#
+        let members = settings.map { #""\#($0.key)": \#($0.value)"# }.joined(separator: ", ")
+        return #"{"type": "stdio", \#(members)\#(rest)}"#
     }
 
     /// A key and its encoded value. The encoding is valid in both JSON and TOML.
     typealias Setting = (key: String, value: String)
-    var settings: [Setting] { [("command", Self.quoted(command)), ("args", argumentList)] }
+    var settings: [Setting] {
+        let always: [Setting] = [("command", Self.quoted(command)), ("args", argumentList)]
+        return alwaysLoads.map { always + [("alwaysLoad", String($0))] } ?? always
+    }
     var variables: [Setting] { environment.sorted { $0.key < $1.key }.map { ($0.key, Self.quoted($0.value)) } }
 
     private var argumentList: String { "[\(arguments.map(Self.quoted).joined(separator: ", "))]" }

@@ -33,6 +33,24 @@ struct TOMLConfigEditor {
         return .object(entry)
     }
 
+    /// Returns the full name of each key in the file.
+    func keys() throws(ToolError) -> [String] {
+        var keys: [String] = []
+        var table = ""
+        var start = 0
+        while start < bytes.count {
+            let statement = bytes[start..<(try endOfStatement(at: start))]
+            start = statement.endIndex
+            let name = Self.name(in: statement)
+            if Self.isHeader(statement) { table = name + "." } else if !name.isEmpty { keys.append(table + name) }
+        }
+        return keys
+    }
+
+    private static func isHeader(_ statement: ArraySlice<UInt8>) -> Bool {
+        statement.first { $0 != 0x20 && $0 != 0x09 } == UInt8(ascii: "[")
+    }
+
     /// Returns the strings in the value of a statement.
     private func strings(in statement: ArraySlice<UInt8>) throws(ToolError) -> [JSONValue] {
         var strings = [JSONValue]()
@@ -70,7 +88,7 @@ struct TOMLConfigEditor {
             let statement = bytes[start..<(try endOfStatement(at: start))]
             start = statement.endIndex
             let name = Self.name(in: statement)
-            let isHeader = statement.first { $0 != 0x20 && $0 != 0x09 } == UInt8(ascii: "[")
+            let isHeader = Self.isHeader(statement)
             if isHeader { table = name + "." }
             // Keep comments and blank lines, because they may belong to the next table.
             if !name.isEmpty, table.hasPrefix(Self.path) {

@@ -3,15 +3,19 @@ import Foundation
 /// The output of the last capture. Captures run in the background, so a failure is reported by a later hook.
 public struct CaptureLog {
     public let path: String
+    /// The output of the last retries, whose failures have been reported before.
+    public let retryPath: String
     private let failurePath: String
 
     public init(in directory: String) {
         path = directory + "/capture.log"
+        retryPath = directory + "/capture-retry.log"
         failurePath = directory + "/capture-failed.log"
     }
 
     /// Makes way for a new run, and keeps a failure that has not been reported.
     public func rotate() {
+        unlink(retryPath)
         if Self.failure(in: path) == nil { unlink(path) } else { rename(path, failurePath) }
     }
 

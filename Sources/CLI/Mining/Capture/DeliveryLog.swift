@@ -14,14 +14,14 @@ package struct DeliveryLog {
     /// The longest time between the last message of a turn and its capture.
     private static let delaySecondsMax: Int64 = 600
 
-    private static var directory: String {
+    static var directory: String {
         // Not `$XDG_STATE_HOME`, because clients differ in the variables that they pass on.
         PersonalDirectory.home(ProcessInfo.processInfo.environment) + "/.local/state/mneme"
     }
 
     private static var path: String { directory + "/deliveries" }
 
-    let start: Instant
+    private let start: Instant
     private let conversation: Conversation
     private let destination: String
     /// A hash of the text up to each message, which identifies a copy that has other ids.
@@ -38,11 +38,12 @@ package struct DeliveryLog {
         guard link(draft, path) == 0 || errno == EEXIST else { throw ToolError("create \(path)", errno: errno) }
     }
 
-    /// Waits for other captures of a transcript, and holds the lock until the process ends. Otherwise an older copy
+    /// Waits for other captures of a session, and holds the lock until the process ends. Otherwise an older copy
     /// could replace messages that count as delivered.
     package static func lock(_ transcript: String) async throws {
         try prepare()
-        _ = try await Files.lock("\(path)-\(transcript.fingerprint.prefix(1)).lock")
+        let session = Rollouts.Name(Files.name(transcript))?.session ?? transcript
+        _ = try await Files.lock("\(path)-\(session.fingerprint.prefix(1)).lock")
     }
 
     private static func prepare() throws {
@@ -76,7 +77,8 @@ package struct DeliveryLog {
     func sentPieces(mayRetry: Bool) -> [Conversation.Piece] {
         let copied = prefixes.lastIndex(where: has) ?? -1
         return conversation.pieces.filter {
-            $0.message <= copied || has($0.key) || (has("tried " + $0.key) && !(mayRetry && has(destination + $0.key)))
+            $0.message <= copied || $0.keys.contains(where: has)
+                || (has("tried " + $0.key) && !(mayRetry && has(destination + $0.key)))
         }
     }
 

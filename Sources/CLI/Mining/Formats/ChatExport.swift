@@ -24,7 +24,10 @@ extension Conversation {
         name = record.firstString("name", "title")
         createdAt = record.time("created_at") ?? record.time("create_time")
         updatedAt = record.time("updated_at") ?? record.time("update_time")
-        for message in record.rows("chat_messages") { add(claude: message) }
+        let replaced = Self.replacedMessages(of: record)
+        for message in record.rows("chat_messages") {
+            if replaced.contains(message.string("uuid")) { omit(.otherBranch) } else { add(claude: message) }
+        }
         guard record.rows("chat_messages").isEmpty, let tree = record["mapping"] else { return }
         let all = (tree.objectValue?.members ?? []).filter { $0.value["message"]?.objectValue != nil }
         let shown = Self.shownNodes(of: tree, all, leaf: record.string("current_node"))
@@ -34,6 +37,31 @@ extension Conversation {
     }
 
     // MARK: Claude
+
+    /// Returns the ids of the messages in other branches. Of one sender's messages with the same parent, the one that
+    /// leads to the current message stays, or else the one that leads to the last question, or else the last.
+    private static func replacedMessages(of chat: JSONValue) -> Set<String> {
+        let messages = chat.rows("chat_messages").filter { !$0.string("uuid").isEmpty }
+        let parents = Dictionary(messages.map { ($0.string("uuid"), $0.string("parent_message_uuid")) }) { $1 }
+        guard parents.values.contains(where: { parents[$0] != nil }) else { return [] }
+        let lastQuestion = messages.last { $0["sender"] == "human" }?.string("uuid") ?? ""
+        let leaf = [chat.string("current_leaf_message_uuid"), lastQuestion].first { parents[$0] != nil } ?? ""
+        let path = Set(sequence(first: leaf) { parents[$0] }.prefix(parents.count))
+        let children = Dictionary(grouping: messages) { $0.string("parent_message_uuid") }
+        var pending: [String] = []
+        for (parent, siblings) in children where !parent.isEmpty {
+            for alternatives in Dictionary(grouping: siblings, by: { $0.string("sender") }).values {
+                let ids = alternatives.map { $0.string("uuid") }
+                let kept = ids.last(where: path.contains) ?? ids.last
+                pending += ids.filter { $0 != kept }
+            }
+        }
+        var replaced = Set<String>()
+        while let id = pending.popLast() {
+            if replaced.insert(id).inserted { pending += children[id, default: []].map { $0.string("uuid") } }
+        }
+        return replaced
+    }
 
     private mutating func add(claude message: JSONValue) {
         let role = message.firstString("sender", "role")

@@ -17,6 +17,8 @@ struct SessionTree {
     /// The prompts that continue from each position.
     private var prompts: [String: [Int]] = [:]
     private var lastMessage: Int?
+    /// Whether a record names a parent that the file does not have.
+    private(set) var lacksParent = false
 
     /// - Returns: the record's index, or nil if it has no place in the tree.
     @discardableResult mutating func add(_ record: JSONValue, isPrompt: Bool = false) -> Int? {
@@ -25,6 +27,7 @@ struct SessionTree {
         else { return nil }
         let (index, parentID) = (nodes.count, record.firstString("parentUuid", "logicalParentUuid"))
         let parent = indexByID[parentID]
+        if parent == nil, !parentID.isEmpty { lacksParent = true }
         let above = parent.map { nodes[$0].position } ?? record.string("sessionId") + " " + parentID
         let isMessage = record["message"] != nil && record["isMeta"] != true
         nodes.append(Node(parent: parent, position: isMessage || record["subtype"] == "compact_boundary" ? id : above))

@@ -36,11 +36,15 @@ struct UserReplies {
         }
     }
 
+    /// Returns the user's answers in the output of a call, or what the agent says to the user with a call.
     mutating func texts(inCodex item: JSONValue) -> [String] {
         let call = item.string("call_id")
         do {
             if item["type"] == "function_call", item["name"] == "request_user_input" {
                 questions[call] = try JSONValue.parse(item.string("arguments")).rows("questions")
+            } else if item["name"] == "request_user_input_async" || item["name"] == "send_message_to_user_async" {
+                let arguments = try JSONValue.parse(item.string("arguments"))
+                return [arguments.string("message")] + arguments.rows("questions").map { $0.string("title") }
             } else if let asked = questions.removeValue(forKey: call) {
                 let answers = try JSONValue.parse(item.string("output"))["answers"]
                 return asked.map { Self.line($0.string("question"), answers?[$0.string("id")]?.texts("answers") ?? []) }
@@ -49,6 +53,23 @@ struct UserReplies {
             // A call that failed or was cancelled has a message in place of JSON, and no answer.
         }
         return []
+    }
+
+    /// Returns the questions and answers if a block is a reply to `request_user_input_async`.
+    static func answers(inCodexMessage block: String) -> String? {
+        let opening = "<send_user_message_question_reply>"
+        let closing = "</send_user_message_question_reply>"
+        guard block.drop(while: \.isWhitespace).hasPrefix(opening) else { return nil }
+        let element = WrittenText.trimmed(block)
+        guard element.hasSuffix(closing) else { return nil }
+        let content = WrittenText.trimmed(String(element.dropFirst(opening.count).dropLast(closing.count)))
+        do {
+            let json = try JSONValue.parse(content)
+            let replies = json.arrayValue ?? [json]
+            return replies.map { line($0.string("question"), ContentBlocks($0["answer"]).texts) }.joinedLines
+        } catch {
+            return content
+        }
     }
 
     private static func line(_ question: String, _ answers: [String]) -> String {

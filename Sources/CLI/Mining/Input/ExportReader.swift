@@ -14,6 +14,7 @@ final class ExportReader {
     private let messagesMin: Int
     private let miner: Miner
     private var foundCount = 0
+    private var rollouts = Rollouts()
     /// A format that was found but is not the wanted one.
     private var unwanted: MineFormat?
     /// The Slack workspace that was read last, and its folder.
@@ -30,6 +31,7 @@ final class ExportReader {
     /// Reads the paths that the user gave. Nothing is read if one of them cannot be opened.
     func read(_ paths: [String]) async throws {
         let inputs = try paths.map(ExportFile.all)
+        for files in inputs { rollouts.add(input: files) }
         var empty: [String] = []
         for (path, files) in zip(paths, inputs) {
             let before = foundCount + miner.summary.errors
@@ -39,7 +41,8 @@ final class ExportReader {
             if foundCount + miner.summary.errors == before, files.first?.isNamed != true { empty.append(path) }
         }
         try await endChannel()
-        if foundCount + miner.summary.errors == 0 { throw nothingFound(in: paths) }
+        // A session can end before anything is said.
+        if foundCount + miner.summary.errors == 0, !miner.options.isCapture { throw nothingFound(in: paths) }
         for path in empty { miner.fail(nothingFound(in: [path]).description) }
     }
 
@@ -62,6 +65,10 @@ final class ExportReader {
         let listsByLocation = Dictionary(lists) { first, _ in first }
         var others: [ExportFile] = []
         for file in files {
+            if rollouts.isSuperseded(file), accepts(.codex) {
+                foundCount += 1
+                continue
+            }
             let mayHoldRecords = file.isNamed ? !isNote(file) : file.hasExtension("json", "jsonl", "ndjson")
             if mayHoldRecords, wanted != .markdown, try await readRecords(of: file, listsByLocation) { continue }
             others.append(file)
@@ -76,7 +83,9 @@ final class ExportReader {
         }
         if foundCount == before, depth < Self.nestingMax {
             for file in others where file.hasExtension("zip") {
-                try await read(reporting(file.unpacked) ?? [], depth: depth + 1)
+                let unpacked = reporting(file.unpacked) ?? []
+                rollouts.add(input: unpacked)
+                try await read(unpacked, depth: depth + 1)
             }
             others.removeAll { $0.hasExtension("zip") }
         }
@@ -108,12 +117,19 @@ final class ExportReader {
                 } else if SlackWorkspace.isPost(record) {
                     posts.append(record)
                 } else {
+                    if unknownCount == 0, record["type"] == "session_meta", accepts(.codex) {
+                        let (history, damage) = rollouts.history(before: file, record)
+                        transcript = history
+                        problems += damage
+                    }
                     transcript.add(record)
                     unknownCount += 1
                 }
             }
         }
-        let session = transcript.conversation
+        var session = transcript.conversation
+        if !problems.isEmpty { session?.mayLackRecords = true }
+        reportIfUnrecognized(session, unknownCount: transcript.unknownCount, in: file)
         // A folder may hold any other JSON, valid or not.
         let isExpected =
             file.isNamed || file.name.hasPrefix("conversations") || file.hasExtension("jsonl") || Self.isDay(file)
@@ -133,6 +149,16 @@ final class ExportReader {
             try await add(day: posts, unknownCount: unknownCount, of: file, lists)
         }
         return true
+    }
+
+    private func reportIfUnrecognized(_ session: Conversation?, unknownCount: Int, in file: ExportFile) {
+        let count = session?.omitted[.unknown] ?? unknownCount
+        guard count > 0, session.map({ $0.messages.isEmpty && accepts($0.format) }) ?? miner.options.isCapture else {
+            return
+        }
+        miner.fail(
+            "no message was recognized in \(file.path), which has \(count) unknown records. The client's format may "
+                + "have changed: upgrade Mneme, and run `mneme mine` on that file")
     }
 
     private static func isDay(_ file: ExportFile) -> Bool { file.stem.wholeMatch(of: /\d{4}-\d\d-\d\d/) != nil }

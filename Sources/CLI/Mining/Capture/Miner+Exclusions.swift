@@ -1,0 +1,63 @@
+import JSON
+import StoreAccess
+import TextFormats
+
+/// Finds the pieces of a session that are not stored, because they were removed or may have been.
+extension Miner {
+    /// A removed memory whose messages are unknown is taken to have held all of its time that no other part holds.
+    func removedKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> Set<String> {
+        let stored = namespace.memories(of: conversation)
+        let known = { namespace.ledger?.removedKeys(of: conversation.id, exceptIn: stored.map(\.id)) ?? [] }
+        for isOwn in [true, false] {
+            guard let (id, until) = namespace.ledger?.undecidedRemovals(from: conversation, isOwn: isOwn) else {
+                continue
+            }
+            let texts = try await texts(of: stored)
+            var rest = conversation
+            rest.removedKeys = isOwn ? [] : known()
+            let keys = rest.keys(until: until, missingFrom: texts, isGuess: !isOwn)
+            namespace.ledger?.exclude(keys, from: conversation.id, isOwn: isOwn, as: id)
+            guard !isOwn, !keys.isEmpty else { continue }
+            fail(
+                "messages of conversation \(conversation.id) up to \(Timestamp.text(until)) are left out, because a "
+                    + "removed memory may have held them; to keep them, run `mneme mine` on its transcript "
+                    + "without --namespace")
+        }
+        return known()
+    }
+
+    /// Returns the keys of the pieces that the namespace lacks, although this machine may have captured them before.
+    func withheldKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
+        guard let log = deliveries else { return [] }
+        let settled = conversation.removedKeys.union(namespace.ledger?.heldKeys ?? [])
+        let sent = log.sentPieces(mayRetry: namespace.ledger?.knowsRemovals == true)
+            .filter { settled.isDisjoint(with: $0.keys) }
+        guard !sent.isEmpty || log.unknownUntil != nil else { return [] }
+        // Parts from a peer or an earlier release are not in the ledger.
+        let texts = try await texts(of: namespace.memories(of: conversation))
+        let lines = Set(texts.values.flatMap { $0.split(whereSeparator: \.isNewline) })
+        var absent = Set(sent.filter { !lines.isSuperset(of: $0.text.split(whereSeparator: \.isNewline)) }.map(\.key))
+        if let until = log.unknownUntil {
+            absent.formUnion(conversation.keys(until: until, missingFrom: texts, isGuess: true))
+        }
+        let keys = conversation.pieces.filter { absent.contains($0.key) && settled.isDisjoint(with: $0.keys) }.map(
+            \.key)
+        if try deliveries?.noteWithheld(keys) == true {
+            fail(
+                "earlier messages of conversation \(conversation.id) are left out of \(namespace.name), because they "
+                    + "may have been captured before and then erased; to keep them, run `mneme mine --redact` on "
+                    + "its transcript")
+        }
+        return keys
+    }
+
+    /// Returns the stored text of each part, by its number.
+    func texts(of stored: [MinedNamespace.Stored]) async throws -> [Int: String] {
+        var texts: [Int: String] = [:]
+        for memory in stored {
+            let found = try await connected().store.find(memory.id)
+            texts[memory.part, default: ""] += found?["memory"]?.string("content") ?? ""
+        }
+        return texts
+    }
+}

@@ -1,0 +1,74 @@
+import JSON
+import StoreAccess
+import TextFormats
+
+/// The two cases in which a session's stored parts are not simply updated: its transcript has lost messages that they
+/// hold, or they hold `ClientText`.
+extension Miner {
+    /// The characters by which a stored message is recognized.
+    private static let openingLength = 60
+
+    /// Returns whether a transcript that may be incomplete neither has nor takes back some stored message.
+    func lacksStoredMessages(
+        _ conversation: Conversation, _ parts: [Conversation.Part], _ stored: [MinedNamespace.Stored]
+    ) async throws -> Bool {
+        let stored = stored.filter { !$0.isEdited }
+        guard conversation.messages[0].key != nil, !stored.isEmpty, !options.isDryRun else { return false }
+        let new = parts.map(\.text).joined()
+        let isShorter = new.utf8.count < stored.map(\.bytes).reduce(0, +)
+        guard conversation.mayLackRecords || (isShorter && options.isCapture) else { return false }
+        let old = try await texts(of: stored).sorted { $0.key < $1.key }.map(\.value).joined()
+        if new.utf8.starts(with: old.utf8) { return false }
+        // A file that was cut at the end of a line shows no damage.
+        guard conversation.mayLackRecords || old.utf8.starts(with: new.utf8) else { return false }
+        var unexplained = Dictionary(grouping: openings(in: old)) { $0 }.mapValues(\.count)
+        let discarded = conversation.discarded.map { PlainText.withoutControls($0.pieces.joined()) }
+        for opening in ([new] + discarded).flatMap(openings) { unexplained[opening]? -= 1 }
+        return unexplained.values.contains { $0 > 0 }
+    }
+
+    /// Returns the start of each message in the stored form of a session.
+    private func openings(in text: String) -> [Substring] {
+        var text = text
+        _ = filter?.redact(&text)
+        return text.split(whereSeparator: \.isNewline)
+            .filter { $0.hasPrefix("[user]: ") || $0.hasPrefix("[assistant]: ") }.map { $0.prefix(Self.openingLength) }
+    }
+
+    /// Stores the new messages in further parts, and returns those.
+    func append(
+        _ conversation: Conversation, id: String, to stored: [MinedNamespace.Stored], in namespace: MinedNamespace
+    ) async throws -> [MinedNamespace.Stored] {
+        let lines = Set(try await texts(of: stored).values.flatMap { $0.split(whereSeparator: \.isNewline) })
+        let held = namespace.ledger?.keys(in: stored.map(\.id)) ?? []
+        let edited = namespace.ledger?.keys(in: stored.filter(\.isEdited).map(\.id)) ?? []
+        var rest = conversation
+        rest.removedKeys.formUnion(edited)
+        for piece in conversation.pieces where held.isEmpty || !held.isDisjoint(with: piece.keys) {
+            if lines.isSuperset(of: piece.text.split(whereSeparator: \.isNewline)) {
+                rest.removedKeys.insert(piece.key)
+            }
+        }
+        let new = rest.parts.filter { !$0.text.isEmpty }
+        summary.messagesKept += conversation.parts.map(\.messages).reduce(0, +) - new.map(\.messages).reduce(0, +)
+        summary.unchanged += stored.count
+        let first = (stored.map(\.part).max() ?? 0) + 1
+        return try await write(new, from: first, of: conversation, id: id, over: [], in: namespace)
+    }
+
+    /// Renames parts, so that their replacements can be stored before they are archived.
+    func releaseTitles(of parts: [MinedNamespace.Stored], in namespace: MinedNamespace) async throws {
+        for part in parts {
+            try await connected().store.update(part.id, ["title": .string("Replaced " + part.id)])
+            namespace.release(part.title)
+        }
+    }
+
+    /// Archives parts whose replacements are stored. The ledger comes first, so that no message counts as removed.
+    func retire(_ parts: [MinedNamespace.Stored], of conversation: String, in namespace: MinedNamespace) async throws {
+        for part in parts { namespace.ledger?.set([], of: part.id, in: conversation) }
+        try await flush()
+        for part in parts { try await archive(part, because: ClientText.archiveReason) }
+        summary.replaced += parts.count
+    }
+}

@@ -1,0 +1,60 @@
+import Testing
+
+/// Capture of transcripts that are damaged or unknown, or that an earlier release has misread.
+struct CapturedTranscriptTests {
+    private func shell(_ lines: String) async throws {
+        try await HookMemoryTests().shell("mneme mcp install --client claude --capture\n" + lines)
+    }
+
+    @Test(arguments: ["sed -i 1,2d", "sed -i 3,4d", "sed -i '2s/.$//'"])
+    func `a damaged transcript does not shorten the stored conversation`(damage: String) async throws {
+        try await shell(
+            """
+            for text in One Two Three Four; do say user $text; done
+            stop
+            cp s.jsonl whole
+            \(damage) s.jsonl
+            stop
+            say user Five
+            stop
+            for text in One Two Three Four Five; do [ "$(grep -o "]: $text" stored | wc -l)" = 1 ]; done
+            tail -1 s.jsonl >> whole
+            mv whole s.jsonl
+            stop
+            grep -q 'One[^"]*Two[^"]*Three[^"]*Four[^"]*Five' stored
+            lacks 'part 2' stored
+            """)
+    }
+
+    @Test func `a transcript of an unknown format is reported, and an empty one is not`() async throws {
+        try await shell(
+            """
+            echo '{"type":"mode","sessionId":"s"}' > s.jsonl
+            mneme mcp capture s.jsonl
+            echo '{"type":"turn","sessionId":"s","words":"Hello"}' >> s.jsonl
+            fails 'format may have changed' mneme mcp capture s.jsonl
+            """)
+    }
+
+    @Test func `the commands of doctor erase a client's stored text, and keep the turns`() async throws {
+        try await shell(
+            #"""
+            say user One
+            say assistant Noted
+            mkdir -p ~/.claude/projects/shop
+            cp s.jsonl ~/.claude/projects/shop
+            say user 'SessionStart hook additional context: swordfish'
+            capture
+            mneme doctor | lacks 'own text'
+            mneme export | sed s/mined_version/other/ > all.json
+            port=${MNEME_ENDPOINTS##*:}
+            elsewhere
+            mneme import all.json
+            mneme doctor --connection personal --port $port | sed -n 's/.*-> mneme mine/mneme mine/p' > commands
+            source ./commands
+            mneme export > all.json
+            lacks swordfish all.json
+            grep 'One.*Noted' all.json
+            """#)
+    }
+}
