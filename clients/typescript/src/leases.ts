@@ -1,7 +1,7 @@
 import { segment } from "./arguments.js";
 import { Conflict, LeaseLost, LeaseTaken } from "./errors.js";
 import { newKey } from "./session.js";
-import type { Call, Session } from "./session.js";
+import type { Call, Guard, Session } from "./session.js";
 import type { Fields, LeaseOptions, Version } from "./types.js";
 import { stringify } from "./values.js";
 import { onAbort, sleep } from "./waiting.js";
@@ -66,9 +66,16 @@ export class Lease {
   async hold<T>(work: (lease: Lease) => T | Promise<T>, signal?: AbortSignal): Promise<T> {
     const unsubscribe = onAbort(signal, () => this.#interruption.abort(signal?.reason));
     const renewals = this.#keepRenewing();
+    let hasReturned = false;
+    const guard: Guard = {
+      condition: this.condition,
+      hasEnded: () => this.#ending.signal.aborted,
+      hasSucceeded: () => hasReturned && !this.#loss,
+    };
     let result: T;
     try {
-      result = await this.#session.guard(this.condition, async () => work(this));
+      result = await this.#session.guard(guard, async () => work(this));
+      hasReturned = true;
     } finally {
       unsubscribe();
       await Promise.all([this.#release(), renewals]);

@@ -16,8 +16,16 @@ import { abortable, atMost, onAbort, Semaphore, sleep } from "./waiting.js";
 const ATTEMPT_MS_MIN = 50;
 const PAUSE_MS_MAX = 400;
 
+/** A call of `lease`. The tasks that it starts inherit it, and may outlive it. */
+export interface Guard {
+  condition: string;
+  hasEnded(): boolean;
+  /** Whether it has ended without an error. */
+  hasSucceeded(): boolean;
+}
+
 /** The leases of the enclosing calls of `lease`, innermost first. */
-const heldLeases = new AsyncLocalStorage<{ cluster: Cluster; condition: string }[]>();
+const heldLeases = new AsyncLocalStorage<{ cluster: Cluster; guard: Guard }[]>();
 
 export function newKey(): string {
   return randomBytes(16).toString("hex");
@@ -38,6 +46,10 @@ export class Cluster {
     this.endpoints = endpoints;
     this.credentials = credentials;
     this.local = local;
+  }
+
+  sharesNodes(other: Cluster): boolean {
+    return this.endpoints.some(({ name }) => other.endpoints.some((endpoint) => endpoint.name === name));
   }
 
   async close(): Promise<void> {
@@ -91,9 +103,11 @@ export class Session {
     return new Session(this.cluster, options, this);
   }
 
-  /** Runs `work`, and guards its writes to these nodes with a lease. */
-  guard<T>(condition: string, work: () => T): T {
-    return heldLeases.run([{ cluster: this.cluster, condition }, ...(heldLeases.getStore() ?? [])], work);
+  /** Runs `work`, and guards its writes to these nodes with a lease, which replaces those of calls that have ended. */
+  guard<T>(guard: Guard, work: () => T): T {
+    const outer = (heldLeases.getStore() ?? [])
+      .filter((held) => !held.guard.hasEnded() || !held.cluster.sharesNodes(this.cluster));
+    return heldLeases.run([{ cluster: this.cluster, guard }, ...outer], work);
   }
 
   get(path: string, query: Fields, { signal }: CallOptions): Promise<Reply> {
@@ -105,22 +119,39 @@ export class Session {
   }
 
   /** Sends a write with all its leases. The fields `if_version` and `if_absent` become headers. */
-  write(method: string, target: string, fields: Fields, options: WriteOptions, part?: string): Promise<Reply> {
+  async write(method: string, target: string, fields: Fields, options: WriteOptions, part?: string): Promise<Reply> {
     const { if_version: version, if_absent: ifAbsent, ...content } = fields;
     const headers: Record<string, string> = {};
     if (version !== undefined) headers["If-Match"] = `"${version}"`;
     if (ifAbsent) headers["If-None-Match"] = "*";
-    const leases = new Set<string>();
-    const names = this.cluster.endpoints.map(({ name }) => name);
-    for (const { cluster, condition } of heldLeases.getStore() ?? []) {
-      if (cluster.endpoints.some(({ name }) => names.includes(name))) leases.add(condition);
-    }
-    if (this.#ifLease) this.#ifLease.split(", ").forEach((condition) => leases.add(condition));
-    const encoded = [...leases].map((lease) => lease.replace(/[^/%]+/g, encodeURIComponent));
-    if (encoded.length > 0) headers["If-Lease"] = encoded.join(", ");
     const { signal, idempotencyKey = newKey() } = options;
     const body = method === "DELETE" ? undefined : stringify(content);
-    return this.send({ method, target, body, headers, signal, idempotencyKey, part });
+    const call = { method, target, body, headers, signal, idempotencyKey, part };
+    for (;;) {
+      const leases = this.#leases();
+      call.headers["If-Lease"] = leases;
+      try {
+        return await this.send(call);
+      } catch (error) {
+        // An outer call of `lease` may have succeeded while the write was on its way.
+        if (!(error instanceof LeaseLost) || leases === this.#leases()) throw error;
+      }
+    }
+  }
+
+  /** Returns `If-Lease`: the innermost call's lease, those of outer ones until they succeed, and `ifLease`. */
+  #leases(): string {
+    const leases = (heldLeases.getStore() ?? [])
+      .filter(({ cluster }) => cluster.sharesNodes(this.cluster))
+      .filter(({ guard }, index) => index === 0 || !guard.hasSucceeded())
+      .map(({ guard }) => guard.condition);
+    if (this.#ifLease) leases.push(...this.#ifLease.split(", "));
+    return [...new Set(leases)].map((lease) => lease.replace(/[^/%]+/g, encodeURIComponent)).join(", ");
+  }
+
+  /** Returns the name under which writes are recorded, if there is one. */
+  async caller(options: CallOptions): Promise<string | null> {
+    return this.#agentId ?? (await this.get("/api/v2/whoami", {}, options)).body.agent_id;
   }
 
   /** Tries the nodes in rounds until one carries out or refuses the call. The timeout starts at the call's turn. */

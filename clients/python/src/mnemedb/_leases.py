@@ -35,6 +35,7 @@ class Lease:
         self._valid_until = sent_at + ttl_secs
         self._loss: LeaseLost | None = None
         self._ended = threading.Event()
+        self._has_returned = False
         self._process = os.getpid()
 
     def __repr__(self) -> str:
@@ -49,6 +50,11 @@ class Lease:
     def held(self) -> bool:
         """Whether the lease is known to be held. Long work should stop once this is False."""
         return not self._loss and not self._ended.is_set() and time.monotonic() < self._valid_until
+
+    @property
+    def _has_succeeded(self) -> bool:
+        """Whether its block has ended without an error."""
+        return self._has_returned and not self._loss
 
     def _seconds_to_renewal(self) -> float:
         return self._valid_until - self.ttl_secs * 2 / 3 - time.monotonic()
@@ -111,13 +117,17 @@ async def _release(session: Session, lease: Lease) -> LeaseLost | None:
 
 @contextmanager
 def _guarding(session: Session, lease: Lease) -> Iterator[None]:
-    # `reset` would fail if the block ended in another context, as it can in a generator or a fixture.
+    """Guards a block with a lease, which replaces the inherited ones whose blocks have ended."""
     entry = (session.cluster, lease)
-    held_leases.set((entry, *held_leases.get()))
+    inherited = held_leases.get()
+    ended = [(nodes, old) for nodes, old in inherited if old._ended.is_set() and nodes.shares_nodes(session.cluster)]
+    held_leases.set((entry, *(other for other in inherited if other not in ended)))
     try:
         yield
+        lease._has_returned = True
     finally:
-        held_leases.set(tuple(other for other in held_leases.get() if other is not entry))
+        # `reset` would fail if the block ended in another context, as it can in a generator or a fixture.
+        held_leases.set(tuple(kept for other in held_leases.get() for kept in (ended if other is entry else [other])))
 
 
 @asynccontextmanager

@@ -60,6 +60,9 @@ class Cluster:
         """The index of the endpoint at which the next call starts."""
         self.has_responded = False
 
+    def shares_nodes(self, other: "Cluster") -> bool:
+        return not set(self.endpoints).isdisjoint(other.endpoints)
+
     def __reduce__(self) -> tuple[Any, ...]:
         """A copy has the same settings, and its own connections."""
         ios = {"blocking_io": self.blocking_io, "async_io": self.async_io}
@@ -164,13 +167,24 @@ class Session:
         return await self.send(Call("GET" if body is None else "POST", path, body, query))
 
     async def write(self, method: str, path: str, body: Any, key: str | None, **headers: str) -> Reply:
-        """Sends a write under one idempotency key, guarded by `if_lease` and all enclosing leases of the same nodes."""
-        nodes = set(self.cluster.endpoints)
-        leases = [lease.condition for cluster, lease in held_leases.get() if nodes.intersection(cluster.endpoints)]
+        """Sends a write under one idempotency key, guarded by its leases."""
+        call = Call(method, path, body, headers=headers, key=new_key(key))
+        while True:
+            if leases := self._leases():
+                call.headers["If-Lease"] = leases
+            try:
+                return await self.send(call)
+            except LeaseLost:
+                # An outer block may have succeeded while the write was on its way.
+                if leases == self._leases():
+                    raise
+
+    def _leases(self) -> str:
+        """Returns `If-Lease`: the innermost block's lease, those of outer ones until they succeed, and `if_lease`."""
+        held = [lease for cluster, lease in held_leases.get() if cluster.shares_nodes(self.cluster)]
+        leases = [lease.condition for lease in held if lease is held[0] or not lease._has_succeeded]
         leases += self.if_lease.split(", ") if self.if_lease else []
-        if leases:
-            headers["If-Lease"] = ", ".join(dict.fromkeys(quote(lease, safe="/%") for lease in leases))
-        return await self.send(Call(method, path, body, headers=headers, key=new_key(key)))
+        return ", ".join(dict.fromkeys(quote(lease, safe="/%") for lease in leases))
 
     async def send(self, call: Call) -> Reply:
         """Tries the nodes in rounds until one carries out or refuses the call, or time is up."""
