@@ -90,7 +90,7 @@ def test_the_constructors(client):
     calls = [partial(kind, it, client) for kind in (Session, MemoryTool) for it in (None, [], False)]
     calls += (partial(kind, client, ttl_secs=it) for kind in (Checkpointer, session) for it in (0, "", "1", True))
     for kind in (Checkpointer, Store, ConversationStore, MemoryStore, session, tool):
-        calls += (partial(kind, client, root=it) for it in (None, "", {}, 0, [None]))
+        calls += (partial(kind, client, root=it) for it in ("", {}, 0, [None]))
         calls += (partial(kind, it) for it in (None, "", [], 0))
     for call in calls:
         with pytest.raises((TypeError, ValueError)):

@@ -147,3 +147,27 @@ def test_nan_and_the_infinities_are_stored_as_null(client, name):
     store = Store(client, root=name)
     store.put(("a",), "k", {"mean": float("nan"), "range": [float("-inf"), 1.5, {"end": float("inf")}]})
     assert store.get(("a",), "k").value == {"mean": None, "range": [None, 1.5, {"end": None}]}
+
+
+def test_a_text_selects_exactly_its_own_namespace(store):
+    for user in ("ann", "anna", "joann"):
+        store.put(user, user, {"text": "tea"})
+    assert [item.key for item in store.search("ann")] == ["ann"]
+    assert [item.key for item in store.search("ann", query="tea")] == ["ann"]
+    assert store.search("") == []
+    assert store.list_namespaces(prefix="ann") == [tuple("ann")]
+    assert store.list_namespaces(suffix="ann") == [tuple("ann")]
+    assert store.list_namespaces(prefix="ann", max_depth=1) == [("a",)]
+    assert store.list_namespaces(prefix="ann", offset=1) == []
+    assert store.list_namespaces(prefix="an") == []
+
+
+def test_a_text_as_index_is_one_path(store):
+    store.put(("notes",), "k", {"text": "tea", "other": "coffee"}, index="text")
+    assert store.search(("notes",), query="tea")[0].score > 0
+    assert store.search(("notes",), query="coffee")[0].score == 0
+
+
+def test_a_root_of_none_has_no_labels(client, name):
+    Store(client, root=None).put((name,), "k", {"n": 1})
+    assert client.records.get(name, "k").value == {"n": 1}

@@ -26,10 +26,10 @@ def require(kind: type | UnionType, /, **arguments: object) -> None:
             raise TypeError(f"{name} must be {getattr(kind, '__name__', kind)}, not {type(value).__name__}")
 
 
-def root_space(root: Labels) -> Space:
+def root_space(root: Labels | None) -> Space:
     """Returns the labels of an adapter's `root`."""
-    require(str | list | tuple, root=root)
-    labels = (root,) if isinstance(root, str) else tuple(root)
+    require(str | list | tuple | None, root=root)
+    labels = (root,) if isinstance(root, str) else tuple(root or ())
     if not all(isinstance(it, str) and it for it in labels):
         raise ValueError(f"the labels of root must be texts that are not empty, not {root!r}")
     return labels

@@ -52,7 +52,7 @@ class ConversationStore(conversation_store.ConversationStore):
         root: The space below which the records are kept.
     """
 
-    def __init__(self, url: Target, *, root: Labels = ("pydantic_ai", "conversations")) -> None:
+    def __init__(self, url: Target, *, root: Labels | None = ("pydantic_ai", "conversations")) -> None:
         self._records = LargeRecords(client_for(url).aio, root_space(root))
         self._conversations, self._recent, self._scopes, self._messages, self._links, self._unused = (
             [*root_space(root), label] for label in ("conversations", "recent", "scopes", "messages", "links", "unused")

@@ -46,7 +46,11 @@ class MemoryStore:
     """
 
     def __init__(
-        self, url: Target, *, root: Labels = ("pydantic_ai", "memory"), operation_ttl_secs: float | None = 30 * 86_400
+        self,
+        url: Target,
+        *,
+        root: Labels | None = ("pydantic_ai", "memory"),
+        operation_ttl_secs: float | None = 30 * 86_400,
     ) -> None:
         self._records = LargeRecords(client_for(url).aio, root_space(root))
         self._files, self._paths, self._operations = (

@@ -21,7 +21,7 @@ class _UserFiles:
         user_id: str,
         url: Target,
         *,
-        root: Labels = ("anthropic", "memory"),
+        root: Labels | None = ("anthropic", "memory"),
         cache_control: BetaCacheControlEphemeralParam | None = None,
     ) -> None:
         # The next class is the SDK's tool.

@@ -90,7 +90,7 @@ class Storage:
         root: The labels above the scopes. Storages with different roots are separate.
     """
 
-    def __init__(self, url: Target, *, root: Labels = "crewai") -> None:
+    def __init__(self, url: Target, *, root: Labels | None = "crewai") -> None:
         self._client = client_for(url)
         self._root = root_space(root)
 

@@ -49,7 +49,7 @@ class Session(SessionABC):
         url: Target,
         *,
         session_settings: SessionSettings | dict[str, Any] | None = None,
-        root: Labels = "openai_agents",
+        root: Labels | None = "openai_agents",
         ttl_secs: float | None = None,
     ) -> None:
         id_text(session_id)

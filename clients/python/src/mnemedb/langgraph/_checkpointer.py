@@ -44,7 +44,7 @@ class Checkpointer(BaseCheckpointSaver[str]):
         url: Target,
         *,
         serde: SerializerProtocol | None = None,
-        root: Labels = ("langgraph", "checkpoints"),
+        root: Labels | None = ("langgraph", "checkpoints"),
         ttl_secs: float | None = None,
     ) -> None:
         super().__init__(serde=serde)

@@ -8,6 +8,7 @@ import math
 import uuid
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from langgraph.store.base import (
@@ -64,15 +65,15 @@ def _plain(value: Any, keeps_floats: bool = False) -> Any:
 
 
 def _check(op: Op) -> None:
-    """Refuses, among others, a text as a prefix. Its characters would be labels, so "ann" would cover "anna"."""
+    """Refuses arguments of a wrong type, which could select more than was meant."""
     if isinstance(op, GetOp | PutOp):
         require(tuple | list | str, namespace=op.namespace)
     elif isinstance(op, SearchOp):
-        require(tuple | list, namespace_prefix=op.namespace_prefix)
+        require(tuple | list | str, namespace_prefix=op.namespace_prefix)
         require(Mapping | None, filter=op.filter)
     elif isinstance(op, ListNamespacesOp):
         for condition in op.match_conditions or ():
-            require(tuple | list, **{condition.match_type: condition.path})
+            require(tuple | list | str, **{condition.match_type: condition.path})
     if isinstance(op, PutOp) and isinstance(op.ttl, bool):
         raise TypeError("ttl must be a number of minutes or None, not bool")
     validate_op_namespace(op)
@@ -136,6 +137,11 @@ def _pattern(paths: list[tuple[str, ...]]) -> list[str | None] | None:
     return None if any(len(labels) > 1 for labels in columns) else [min(labels, default=None) for labels in columns]
 
 
+def _is_exact(path: Sequence[str]) -> bool:
+    """A text selects only its own namespace. Its characters are the labels, so as a prefix "ann" would cover "anna"."""
+    return isinstance(path, str)
+
+
 def _query(op: Op) -> str | None:
     return op.query if isinstance(op, SearchOp) and op.query and op.query.strip() else None
 
@@ -159,7 +165,7 @@ class Store(BaseStore):
         *,
         index: IndexConfig | None = None,
         ttl: TTLConfig | None = None,
-        root: Labels = ("langgraph", "store"),
+        root: Labels | None = ("langgraph", "store"),
     ) -> None:
         self.index_config: dict[str, Any] = dict(index or {})
         embed = self.index_config.get("embed")
@@ -196,7 +202,7 @@ class Store(BaseStore):
         return await self._batch(self._client.aio, ops, vectors)
 
     def _indexed_paths(self, op: PutOp) -> list[str]:
-        return self._paths if op.index is None else op.index or []
+        return self._paths if op.index is None else text_list(op.index or None) or []
 
     def _embedded_texts(self, op: Op) -> list[str]:
         """Returns the texts that LangGraph's own stores embed for a put, except empty ones, which services refuse."""
@@ -270,8 +276,11 @@ class Store(BaseStore):
 
     def _find(self, op: SearchOp, vectors: _Vectors) -> Find:
         query = _query(op)
+        labels = (*self._root, *op.namespace_prefix)
+        is_exact = _is_exact(op.namespace_prefix)
         return Find(
-            prefix=(*self._root, *op.namespace_prefix),
+            labels if is_exact else None,
+            prefix=None if is_exact else labels,
             filter=_filter(op.filter),
             query=query if self.embeddings is None else None,
             vector=vectors.of_queries.get(query or ""),
@@ -292,9 +301,11 @@ class Store(BaseStore):
             return []
         # The padding keeps the suffix from matching the labels of the root.
         padding = [None] * (len(suffix) - len(prefix))
-        spaces = await client.records.spaces(
-            prefix=[*self._root, *prefix, *padding],
-            suffix=suffix[::-1],
+        matching = partial(client.records.spaces, prefix=[*self._root, *prefix, *padding], suffix=suffix[::-1])
+        if exact := {tuple(path) for _, path in conditions if _is_exact(path)}:
+            found = (space.labels[len(self._root) :] for space in await matching())
+            return [labels[: op.max_depth] for labels in found if exact == {labels}][op.offset :][: op.limit]
+        spaces = await matching(
             depth=None if op.max_depth is None else len(self._root) + op.max_depth,
             limit=op.limit,
             offset=op.offset,
