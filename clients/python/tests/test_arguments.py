@@ -60,7 +60,7 @@ def try_arguments(db: Client, function: Callable[..., Any], use: Callable[[Any],
 
     call(good)
     for name in parameters:
-        for bad in BAD + ([other_id[:1], other_id[:7], other_id[:1].ljust(8)] if name == "id" else []):
+        for bad in BAD + ([other_id[:1], other_id[:5], other_id[:1].ljust(8)] if name == "id" else []):
             if (function.__name__, name, bad) not in EVERYTHING:
                 with suppress(TypeError, ValueError, mnemedb.Refused):
                     result = call(good | {name: bad})
@@ -93,9 +93,9 @@ def test_a_bad_field_of_a_step_reaches_nothing_else(db: Client, step: type) -> N
     try_arguments(db, step, lambda operation: run([operation]))
 
 
-def test_an_empty_guard_or_condition_is_refused(db: Client) -> None:
+def test_an_empty_condition_is_refused(db: Client) -> None:
     for call in (
-        lambda: db.with_options(if_lease=""),
+        lambda: db.forget_all(namespace="other", tag=""),
         lambda: db.forget_all(namespace="other", filter=None),
         lambda: db.forget_all(namespace="other", filter={}),
         lambda: db.forget_all(filter={"$and": []}),
@@ -106,7 +106,7 @@ def test_an_empty_guard_or_condition_is_refused(db: Client) -> None:
         lambda: db.records.write([mnemedb.DeletePrefix(prefix={})]),
         lambda: db.records.write([mnemedb.DeletePrefix(prefix=[])]),
         lambda: db.records.write([mnemedb.DeletePrefix(prefix=iter(()), key_prefix="k")]),
-        lambda: db.records.write([mnemedb.DeletePrefix("shared", key_prefix="")]),
+        lambda: db.records.write([mnemedb.DeletePrefix(prefix=[], key_prefix="")]),
         lambda: db.records.read([mnemedb.Pop("bystander")]),
         lambda: db.remember_many("text"),
     ):

@@ -11,7 +11,7 @@ from ._errors import InvalidRequest
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_NEVER_EMPTY = {"after", "agent_id", "id", "if_lease", "namespace", "since", "tag", "tier", "until"}
+_NEVER_EMPTY = {"agent_id", "id", "namespace", "tier"}
 
 
 class WrongType(InvalidRequest, TypeError):

@@ -243,6 +243,7 @@ def open(
     """Returns a client for the store in a directory, and starts its node unless that is running.
 
     Any number of processes may open one directory. The node stops when it is idle, and starts again when needed.
+    A store that has keys needs one in `MNEME_API_KEY` or `MNEME_API_KEY_FILE`.
 
     Args:
         executable: The `mneme` to run. Default: `MNEME_EXECUTABLE`, the one in this package, or the one on the PATH.
@@ -261,7 +262,12 @@ def open_async(
 ) -> AsyncClient:
     """Like `open`, for asyncio. The result is not awaited, and the first call starts the node."""
     node = LocalNode(path, executable)
-    return _client(Cluster([node.endpoint], None, Credentials(), node), timeout, agent_id).aio
+    try:
+        credentials = Credentials.of_environment()
+    except ValueError:
+        # The key may be meant for another store, and most directories need none.
+        credentials = Credentials()
+    return _client(Cluster([node.endpoint], None, credentials, node), timeout, agent_id).aio
 
 
 def temporary(

@@ -1,6 +1,7 @@
 """Memories: short texts that are recalled by words and by meaning, and their history."""
 
 import builtins
+import json
 import logging
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -16,6 +17,7 @@ from ._values import (
     Erasure,
     Page,
     Result,
+    encode,
     given,
     optional_time,
     parse_erasure,
@@ -29,14 +31,17 @@ from ._values import (
 Tier = Literal["short", "mid", "long"]
 Tags = str | Iterable[str]
 Time = date | str
+Filter = Mapping[str, Any] | str
 
 _ID_LENGTH = 36
-_PREFIX_LENGTH_MIN = 8
-_SHOWN_LENGTH_MAX = 80
+_PREFIX_LENGTH_MIN = 6
 # None would make `if_version=memory.version` an unconditional write.
 _UNKNOWN_VERSION = -1
 _RECALL_LIMIT_MAX = 50
 _LIST_LIMIT_MAX = 1000
+
+# The authors of the memories that this process has read, which may be deleted by now or belong to another store.
+_authors_read: set[str] = set()
 
 
 @dataclass(frozen=True)
@@ -68,9 +73,15 @@ class Memory(Result):
     """Set by `recall` with `later_facts`: the id of a later fact that may have replaced this one."""
 
     def __repr__(self) -> str:
-        content = self.content if len(self.content) <= _SHOWN_LENGTH_MAX else self.content[:_SHOWN_LENGTH_MAX] + "…"
         score = "" if self.score is None else f", score={self.score:.2f}"
-        return f"Memory(id={self.id!r}, namespace={self.namespace!r}, content={content!r}{score})"
+        return f"Memory(id={self.id!r}, namespace={self.namespace!r}, content={self.content!r}{score})"
+
+
+class _Related(list[Memory]):
+    """Memories that `dataclasses.asdict` turns into JSON values. It builds a list of the same type from their dicts."""
+
+    def __init__(self, items: Iterable[Any] = ()) -> None:
+        super().__init__(item if isinstance(item, Memory) else json.loads(encode(item)) for item in items)
 
 
 @dataclass(frozen=True)
@@ -116,6 +127,8 @@ class History(Result):
 
 
 def _memory(fields: Mapping[str, Any], version: int | None = None) -> Memory:
+    if author := _author(fields["metadata"]):
+        _authors_read.add(author)
     names = ("id", "title", "content", "namespace", "tier", "tags", "priority", "confidence", "source", "metadata")
     return Memory(
         **{name: fields[name] for name in names},
@@ -134,7 +147,7 @@ def _versioned(reply: Reply) -> Memory:
     return _memory(reply.body, reply.version)
 
 
-def _found(reply: Reply, filter: Mapping[str, Any] | None) -> Iterable[Memory]:
+def _found(reply: Reply, filter: Filter | None) -> Iterable[Memory]:
     """Returns the memories of a response. An older node ignores a filter, and may return those of another user."""
     if filter and not reply.body.get("filtered"):
         raise Error("the node is too old to filter by metadata; upgrade it")
@@ -169,15 +182,10 @@ def _has_empty_part(filter: Any) -> bool:
     return isinstance(filter, list | tuple) and (not filter or any(map(_has_empty_part, filter)))
 
 
-def _author(metadata: Mapping[str, Any] | None) -> Any:
+def _author(metadata: object) -> str | None:
     """Returns the author that metadata names, unless a node made that name up for an anonymous request."""
-    author = (metadata or {}).get("agent_id")
-    return None if str(author).startswith("anonymous:req-") else author
-
-
-def _reserved_author() -> InvalidRequest:
-    advice = "pass agent_id= to open(), connect() or with_options() when you create it, or use another name"
-    return InvalidRequest(f"metadata['agent_id'] is reserved for the author of a memory; {advice}", 400)
+    author = metadata.get("agent_id") if isinstance(metadata, Mapping) else None
+    return None if author is None or str(author).startswith("anonymous:req-") else str(author)
 
 
 class Memories:
@@ -191,26 +199,23 @@ class Memories:
             return segment(id)
         path = f"/api/v2/memories/{segment(id)}/history" if may_be_removed else f"/api/v1/memories/{segment(id)}"
         # An ambiguous prefix is an invalid request.
-        with suppress(NotFound, InvalidRequest):
+        with suppress(InvalidRequest):
             if (await self._session.read(path)).body["id"] == id:
                 return segment(id)
-        raise NotFound(f"no memory has the id {id!r}, and a prefix needs {_PREFIX_LENGTH_MIN} characters", 404)
+        raise InvalidRequest(
+            f"{id!r} is too short: a prefix of an id needs at least {_PREFIX_LENGTH_MIN} characters", 400
+        )
 
-    async def _is_caller(self, agent: Any) -> bool:
-        own = self._session.agent_id or (await self._session.read("/api/v2/whoami")).body.get("agent_id")
-        return bool(agent == own)
-
-    async def _is_author(self, agent: Any, id: str) -> bool:
-        memory = await self.get(id)
-        return not memory or agent == memory.metadata.get("agent_id")
-
-    async def _has_written(self, agent: Any, title: str, namespace: str) -> bool:
-        # A search is quick, but may miss the title among similar ones.
-        with suppress(InvalidRequest):
-            reply = await self._session.read("/api/v1/search", q=title, namespace=namespace, agent_id=agent)
-            if any(row["title"] == title for row in reply.body["results"]):
-                return True
-        return any(memory.title == title for memory in await self.list(namespace=namespace, filter={"agent_id": agent}))
+    async def _check_author(self, metadata: Mapping[str, Any] | None) -> None:
+        """Refuses an `agent_id` that names neither the caller nor an author. It is data that the node would replace."""
+        author = _author(metadata)
+        if author is None or author in _authors_read:
+            return
+        if author == (self._session.agent_id or (await self._session.read("/api/v2/whoami")).body.get("agent_id")):
+            return
+        if not await self.list(filter={"agent_id": author}, limit=1, partial=True):
+            advice = "pass agent_id= to open(), connect() or with_options() when you create it, or use another name"
+            raise InvalidRequest(f"metadata['agent_id'] is reserved for the author of a memory; {advice}", 400)
 
     @checked
     async def remember(
@@ -227,15 +232,14 @@ class Memories:
 
         The latest call sets the lifetime: `ttl_secs` from now, or else no expiry. `remember_many` takes a list.
         """
-        if (author := _author(metadata)) is not None and not await self._is_caller(author):
-            raise _reserved_author()
+        await self._check_author(metadata)
         own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
         body = given(
             content=content, namespace=namespace, metadata=own or None, tags=text_list(tags) or None,
             ttl_secs=whole(ttl_secs),
         )  # fmt: skip
         fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
-        related = [_memory(row) for row in fields.get("related", [])]
+        related = _Related(map(_memory, fields.get("related", [])))
         return Remembered(fields["id"], fields["namespace"], fields["created"], related, fields.get("warning"))
 
     @checked
@@ -291,13 +295,7 @@ class Memories:
         It replaces the tags and the metadata, also if none are given, and only raises the priority, confidence and
         tier. With `patch`, the given fields change, as in `update`, and the others and the tier stay.
         """
-        author = _author(metadata)
-        if not (
-            author is None
-            or await self._is_caller(author)
-            or await self._has_written(author, title, namespace or "global")
-        ):
-            raise _reserved_author()
+        await self._check_author(metadata)
         body = given(
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, ttl_secs=whole(ttl_secs),
@@ -332,7 +330,7 @@ class Memories:
         *,
         namespace: str | None = None,
         subtree: bool = False,
-        filter: Mapping[str, Any] | None = None,
+        filter: Filter | None = None,
         tags: Tags | None = None,
         since: Time | None = None,
         until: Time | None = None,
@@ -385,15 +383,13 @@ class Memories:
     ) -> Memory:
         """Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one."""
         body = given(content=content, title=title, tags=text_list(tags), metadata=metadata)
-        author = _author(metadata)
-        if not (author is None or await self._is_author(author, id) or await self._is_caller(author)):
-            raise _reserved_author()
+        await self._check_author(metadata)
         path = f"/api/v2/memories/{await self._id(id)}/correct"
         return _versioned(await self._session.write("POST", path, body, idempotency_key))
 
     @checked
     async def get(self, id: str) -> Memory | None:
-        """Returns a memory by its id or a unique prefix of at least 8 characters, or None if there is none."""
+        """Returns a memory by its id or a unique prefix of at least 6 characters, or None if there is none."""
         try:
             return _versioned(await self._session.read(f"/api/v1/memories/{await self._id(id)}"))
         except NotFound:
@@ -405,7 +401,7 @@ class Memories:
         *,
         namespace: str | None = None,
         subtree: bool = False,
-        filter: Mapping[str, Any] | None = None,
+        filter: Filter | None = None,
         tag: str | None = None,
         tier: Tier | None = None,
         agent_id: str | None = None,
@@ -444,7 +440,7 @@ class Memories:
         *,
         namespace: str | None = None,
         subtree: bool = False,
-        filter: Mapping[str, Any] | None = None,
+        filter: Filter | None = None,
         tag: str | None = None,
     ) -> int:
         """Returns how many memories `list` would return. Beyond 10,000 it has to read them."""
@@ -483,8 +479,7 @@ class Memories:
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, expires_at=time_text(expires_at),
         )  # fmt: skip
-        if (author := _author(metadata)) is not None and not await self._is_author(author, id):
-            raise _reserved_author()
+        await self._check_author(metadata)
         path = f"/api/v1/memories/{await self._id(id)}"
         return _versioned(await self._session.write("PUT", path, body, idempotency_key, **_conditions(if_version)))
 
@@ -518,7 +513,7 @@ class Memories:
         """
         conditions: dict[str, Any] = {"namespace": namespace, "filter": filter, "tag": tag}
         conditions = {name: value for name, value in conditions.items() if value is not OMITTED}
-        if not conditions or ("filter" in conditions and _has_empty_part(filter)):
+        if not conditions or _has_empty_part(filter) or (tag is not OMITTED and not tag.strip()):
             raise InvalidRequest("forget_all() needs a namespace, a filter or a tag, and none may be empty", 400)
         if "**" in conditions.get("namespace", "").split("/"):
             raise InvalidRequest("forget_all() takes no pattern; name the namespace, and pass subtree=True", 400)

@@ -106,7 +106,7 @@ class DeletePrefix:
     prefix: Labels | None = None
     key_prefix: str | None = None
     allow_empty: bool = False
-    """Permits `prefix=[]` for all spaces, and `key_prefix=""` for all keys."""
+    """Permits `prefix=[]` for all spaces."""
 
 
 @dataclass(frozen=True)
@@ -216,8 +216,8 @@ def _step(step: Step) -> dict[str, Any]:
     if type(step) not in _OPERATIONS:
         raise TypeError(f"a step is a Put, Delete, DeletePrefix, Append, Pop or Check, not a {type(step).__name__}")
     fields = _fields(step)
-    if not fields.pop("allow_empty", False) and (fields.get("prefix") == [] or fields.get("key_prefix") == ""):
-        raise InvalidRequest("an empty prefix or key_prefix matches all; to delete that, pass allow_empty=True", 400)
+    if not fields.pop("allow_empty", False) and fields.get("prefix") == []:
+        raise InvalidRequest("an empty prefix matches all spaces; to delete from them, pass allow_empty=True", 400)
     return {"op": _OPERATIONS[type(step)], **fields}
 
 

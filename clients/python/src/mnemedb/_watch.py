@@ -51,7 +51,7 @@ class AsyncWatch:
     """Every change after a position, once and in order. It starts at `async with`, or else at the first iteration."""
 
     def __init__(self, session: Session, namespace: str | None, after: str | None) -> None:
-        self.position = after
+        self.position = after or None
         """The position after all changes returned so far, from which a later watch can resume."""
         self._session = session
         self._namespace = namespace

@@ -1,0 +1,149 @@
+"""Small programs that were written against a release, and must keep working."""
+
+import asyncio
+import json
+import pickle
+from contextlib import suppress
+from contextvars import copy_context
+from dataclasses import asdict
+from pathlib import Path
+
+import httpx
+import pytest
+from nodes import Node, mneme
+
+import mnemedb
+from mnemedb import Client, DeletePrefix
+
+
+def test_a_task_takes_its_own_lease_after_the_block_that_started_it(client: Client, name: str) -> None:
+    async def job() -> None:
+        async with client.aio.lease(name, wait_secs=60):
+            await client.aio.records.append(name, "guarded")
+        with pytest.raises(mnemedb.LeaseLost):
+            await client.aio.records.append(name, "late")
+
+    async def main() -> None:
+        async with client.aio.lease(name):
+            task = asyncio.create_task(job())
+        await task
+
+    asyncio.run(main())
+    assert [record.value for record in client.records.find(name)] == ["guarded"]
+
+
+def test_a_block_ends_while_its_task_writes(client: Client, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(mnemedb._io, "_CONNECTIONS_MAX", 1)
+    writing = asyncio.Event()
+
+    async def job() -> None:
+        async with client.aio.lease(f"{name}/job"):
+            writing.set()
+            await client.aio.records.append(name, 1)
+            await client.aio.records.append(name, 2)
+
+    async def main() -> None:
+        # The first write waits for the only connection until the outer lease is released.
+        async with (await client.aio._session.io.pool()).turn, client.aio.lease(name):
+            task = asyncio.create_task(job())
+            await writing.wait()
+        await task
+
+    asyncio.run(main())
+    assert [record.value for record in client.records.find(name)] == [1, 2]
+
+
+def test_a_lost_lease_stops_a_task_until_it_takes_a_new_one(client: Client, node: Node, name: str) -> None:
+    def job() -> None:
+        with pytest.raises(mnemedb.LeaseLost):
+            client.records.append(name, "late")
+        with client.lease(name):
+            client.records.append(name, "guarded")
+
+    inner = client.lease(f"{name}/job")
+    with suppress(mnemedb.LeaseLost), client.lease(name) as outer:
+        task = copy_context()
+        task.run(inner.__enter__)
+        httpx.post(f"{node.url}/api/v2/leases/{name}/release", json={"token": outer.token})
+    task.run(job)
+    task.run(inner.__exit__, None, None, None)
+
+
+def test_a_prompt_has_whole_memories(client: Client, name: str) -> None:
+    text = "Ann drinks tea. " * 20 + "She is allergic to nuts."
+    client.remember(text, namespace=name)
+    assert text in f"Known: {client.recall('tea', namespace=name)}"
+
+
+def test_metadata_that_was_read_is_written_back(client: Client, name: str) -> None:
+    original = client.get(client.with_options(agent_id=name).store("Seat", "aisle", namespace=name).id)
+    client.delete(original.id)
+    bob = client.with_options(agent_id=f"{name}-bob")
+    copy = bob.store(original.title, original.content, namespace=f"{name}/b", metadata=original.metadata)
+    bob.update(copy.id, metadata=original.metadata)
+    bob.correct(copy.id, "window", metadata=original.metadata)
+    remembered = bob.remember("fish", namespace=name, metadata=original.metadata)
+    assert client.get(remembered.id).metadata["agent_id"] == f"{name}-bob"
+
+
+def test_metadata_names_the_caller_or_an_author_that_another_process_read(client: Client, name: str) -> None:
+    stored = client.with_options(agent_id=name).store("Seat", "aisle", namespace=name)
+    client.store("Meal", "fish", namespace=f"{name}/b", metadata={"agent_id": name})
+    client.with_options(agent_id=f"{name}-bob").update(stored.id, metadata={"agent_id": f"{name}-bob"})
+
+
+@pytest.mark.parametrize("method", [Client.get, Client.forget, Client.delete, Client.history])
+def test_an_id_is_shortened(client: Client, name: str, method) -> None:
+    id = client.remember("text", namespace=name).id
+    for length in (1, 5):
+        with pytest.raises(mnemedb.InvalidRequest, match="at least 6"):
+            method(client, id[:length])
+    assert method(client, id[:6])
+    assert client.get("xyz") is None
+
+
+def test_the_result_of_remember_is_logged_as_json(client: Client, name: str) -> None:
+    first = client.get(client.remember("The salary is 100", namespace=name).id)
+    result = client.remember("The salary is 200", namespace=name)
+    assert json.loads(json.dumps(asdict(result))) == result.to_dict()
+    assert pickle.loads(pickle.dumps(result)).related[0].created_at == first.created_at
+
+
+def test_empty_settings_are_passed_on(client: Client, name: str) -> None:
+    with client.watch(name, after="") as watch:
+        stored = client.with_options(if_lease="").store("Drink", "tea", namespace=name)
+        assert next(watch).id == stored.id
+    assert client.list(namespace=name, since="", until="")
+    assert client.recall("tea", namespace=name, since="", until="")
+    assert client.list(namespace=name, tag="") == []
+
+
+def test_a_filter_is_json_text(client: Client, name: str) -> None:
+    for user in ("ann", "bob"):
+        client.store(user, "tea", namespace=name, metadata={"user": user})
+    only = '{"user": "ann"}'
+    assert [memory.title for memory in client.list(namespace=name, filter=only)] == ["ann"]
+    assert [memory.title for memory in client.recall("tea", namespace=name, filter=only)] == ["ann"]
+    assert client.count(namespace=name, filter=only) == 1
+
+
+def test_an_empty_key_prefix_clears_a_space(client: Client, name: str) -> None:
+    for step in (DeletePrefix(name, key_prefix=""), DeletePrefix(prefix=name, key_prefix="")):
+        client.records.put(name, "k", 1)
+        assert client.records.write([step])[0].deleted == 1
+
+
+def test_a_directory_opens_with_the_key_of_the_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = tmp_path / "store"
+    try:
+        with monkeypatch.context() as patch:
+            patch.setenv("MNEME_API_KEY_FILE", str(tmp_path / "missing"))
+            db = mnemedb.open(path, agent_id="bob")
+        original = db.get(db.store("Seat", "aisle").id)
+        key = mneme("keys", "create", "--agent", "ada", "--may", "admin", "--endpoints", db.endpoints[0])
+        mnemedb.stop(path)
+        monkeypatch.setenv("MNEME_API_KEY", key)
+        db = mnemedb.open(path)
+        assert db.get(db.store("Copy", "aisle", metadata=original.metadata).id).metadata["agent_id"] == "ada"
+    finally:
+        mnemedb.stop(path)
