@@ -78,7 +78,7 @@ export function connect(
 
 /** Returns a client for the store in a directory, which processes may share. Its node starts whenever it is needed. */
 export async function open(path: string, options: OpenOptions = {}): Promise<Client> {
-  return started(new LocalNode(path, fields(options, `${CLIENT} executable`).executable), options);
+  return started(new LocalNode(path, fields(options, `${CLIENT} executable`).executable), options, usableCredentials());
 }
 
 /** Returns a client for a new store, which is removed at `close` or when this process ends. */
@@ -91,7 +91,16 @@ export async function stop(path: string, options: Pick<OpenOptions, "executable"
   await new LocalNode(path, fields(options, "executable").executable).stop();
 }
 
-async function started(node: LocalNode, options: ClientOptions): Promise<Client> {
+/** The key of the environment may be meant for another store, and most directories need none. */
+function usableCredentials(): Credentials | undefined {
+  try {
+    return new Credentials();
+  } catch {
+    return undefined;
+  }
+}
+
+async function started(node: LocalNode, options: ClientOptions, credentials?: Credentials): Promise<Client> {
   try {
     await node.start();
   } catch (error) {
@@ -99,5 +108,5 @@ async function started(node: LocalNode, options: ClientOptions): Promise<Client>
     throw error;
   }
   const endpoint = new Endpoint(`unix:${node.directory}/node.sock`);
-  return new Client(new Session(new Cluster([endpoint], undefined, node), options));
+  return new Client(new Session(new Cluster([endpoint], credentials, node), options));
 }

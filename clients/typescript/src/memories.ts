@@ -9,12 +9,12 @@ import type {
   Page, RecallOptions, Remembered, RememberOptions, ScoredMemory, Selection, Stored, StoreOptions, UpdateOptions,
   Version, WriteOptions,
 } from "./types.js";
-import { decode, newPage } from "./values.js";
+import { decode, newPage, stringify } from "./values.js";
 
 const V1 = "/api/v1/memories";
 const V2 = "/api/v2/memories";
 const ID_LENGTH = 36;
-const PREFIX_LENGTH_MIN = 8;
+const PREFIX_LENGTH_MIN = 6;
 const RECALL_LIMIT_MAX = 50;
 const BATCH_MAX = 1000;
 const REMEMBER = `namespace tags metadata ttlSecs ${WRITE}`;
@@ -22,7 +22,19 @@ const SCOPE = "namespace subtree filter signal";
 const SEARCH = `${SCOPE} since until limit partial`;
 const AUTHOR_IS_RESERVED = "metadata.agent_id is set by the node; use the client's option agentId, or another name";
 
+/** The authors of the memories that this process has read, which may be deleted by now or belong to another store. */
+const authorsRead = new Set<string>();
+
+/** Returns the author that metadata names, unless a node made that name up for an anonymous request. */
+function authorOf({ metadata }: Fields): string | undefined {
+  const author = metadata?.agent_id;
+  if (typeof author !== "string") return author === undefined ? undefined : stringify(author);
+  return author.startsWith("anonymous:req-") ? undefined : author;
+}
+
 function memory<T = Memory>(row: Fields): T {
+  const author = authorOf(row);
+  if (author) authorsRead.add(author);
   return decode({ ...row, version: row.version ?? UNKNOWN_VERSION, memory: null, links: null });
 }
 
@@ -33,11 +45,6 @@ function versioned<T = Memory>(reply: Reply): T {
 function unlessMissing(error: unknown): undefined {
   if (error instanceof NotFound) return undefined;
   throw error;
-}
-
-function withoutAuthor(body: Fields): Fields {
-  if (body.metadata?.agent_id !== undefined) throw new TypeError(AUTHOR_IS_RESERVED);
-  return body;
 }
 
 /** Returns whether a filter, or an operand of its logical operators, is empty. It may then match everything. */
@@ -88,7 +95,7 @@ function itemRequests(item: string | ChatMessage, shared: Fields): Fields[] {
   return content.trim() ? [{ ...shared, metadata, content }] : [];
 }
 
-/** The methods of `Client` for memories. An id is whole, or a unique prefix of at least 8 characters. */
+/** The methods of `Client` for memories. An id is whole, or a unique prefix of at least 6 characters. */
 export class Memories {
   readonly #session: Session;
 
@@ -99,7 +106,8 @@ export class Memories {
 
   /** Stores a text. It replaces no other, and the same text, tags and metadata again give the same memory. */
   async remember(content: string, options: RememberOptions = {}): Promise<Remembered> {
-    return this.#remember({ ...withoutAuthor(fields(options, REMEMBER)), content: text(content, "content") }, options);
+    const request = { ...fields(options, REMEMBER), content: text(content, "content") };
+    return this.#remember(await this.#withoutAuthor(request, options), options);
   }
 
   /**
@@ -107,7 +115,7 @@ export class Memories {
    * skipped. After an error the items in its `completed` remain, and repeating the call doubles none.
    */
   async rememberMany(items: readonly (string | ChatMessage)[], options: RememberOptions = {}): Promise<Remembered[]> {
-    const shared = withoutAuthor(fields(options, REMEMBER));
+    const shared = await this.#withoutAuthor(fields(options, REMEMBER), options);
     const requests = array(items, "items").flatMap((item: string | ChatMessage) => itemRequests(item, shared));
     const { signal, idempotencyKey = newKey() } = options;
     const results: Remembered[] = [];
@@ -126,7 +134,7 @@ export class Memories {
    */
   async store(title: string, content: string, options: StoreOptions = {}): Promise<Stored> {
     const names = `tier priority confidence patch ifVersion ifAbsent ${REMEMBER}`;
-    const { patch, ...given } = withoutAuthor(fields(options, names));
+    const { patch, ...given } = await this.#withoutAuthor(fields(options, names), options);
     if (patch && ("ttl_secs" in given || "if_version" in given || given.if_absent)) {
       throw new TypeError("patch excludes ttlSecs, ifVersion and ifAbsent; use update()");
     }
@@ -159,7 +167,7 @@ export class Memories {
   /** Returns a memory, if it exists. */
   async get(id: string, options: CallOptions = {}): Promise<Memory | undefined> {
     fields(options, "signal");
-    const read = async () => versioned(await this.#session.get(await this.#path(V1, id, options), {}, options));
+    const read = async () => versioned(await this.#session.get(await this.#path(id, options), {}, options));
     return read().catch(unlessMissing);
   }
 
@@ -194,19 +202,15 @@ export class Memories {
     const names = `title content namespace tags metadata tier priority confidence expiresAt ifVersion ${WRITE}`;
     const body = fields(options, names);
     if (Object.keys(body).every((name) => name === "if_version")) throw new TypeError("give a field to change");
-    const path = await this.#path(V1, id, options);
-    // Metadata that was read and is written back has the memory's author.
-    const author = body.metadata?.agent_id;
-    if (author !== undefined && author !== (await this.#session.get(path, {}, options)).body.metadata.agent_id) {
-      throw new TypeError(AUTHOR_IS_RESERVED);
-    }
-    return versioned(await this.#session.write("PUT", path, body, options));
+    const path = await this.#path(id, options);
+    return versioned(await this.#session.write("PUT", path, await this.#withoutAuthor(body, options), options));
   }
 
   /** Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one. */
   async correct(id: string, content: string, options: CorrectOptions = {}): Promise<Memory & { warning?: string }> {
     const body = { ...fields(options, `title tags metadata ${WRITE}`), content: text(content, "content") };
-    return versioned(await this.#act(id, "correct", withoutAuthor(body), options));
+    const path = `${V2}/${await this.#id(id, options)}/correct`;
+    return versioned(await this.#session.write("POST", path, await this.#withoutAuthor(body, options), options));
   }
 
   /** Moves a memory to the archive, from which `revert` brings it back. Returns whether it existed. */
@@ -249,7 +253,7 @@ export class Memories {
   /** Deletes a memory without archiving it. Returns whether it existed. */
   async delete(id: string, options: IfVersion & WriteOptions = {}): Promise<boolean> {
     const condition = fields(options, `ifVersion ${WRITE}`);
-    const remove = async () => this.#session.write("DELETE", await this.#path(V1, id, options), condition, options);
+    const remove = async () => this.#session.write("DELETE", await this.#path(id, options), condition, options);
     return Boolean(await remove().catch(unlessMissing));
   }
 
@@ -261,7 +265,7 @@ export class Memories {
   /** Returns the versions of a live, archived or deleted memory. */
   async history(id: string, options: CallOptions = {}): Promise<History> {
     const query = fields(options, "signal");
-    const path = `${await this.#path(V2, id, options)}/history`;
+    const path = `${V2}/${await this.#id(id, options, true)}/history`;
     const versions: MemoryVersion[] = [];
     for (;;) {
       const { body } = await this.#session.get(path, query, options);
@@ -290,25 +294,42 @@ export class Memories {
   }
 
   async #act(id: string, action: string, body: Fields, options: WriteOptions): Promise<Reply> {
-    return this.#session.write("POST", `${await this.#path(V2, id, options)}/${action}`, body, options);
+    return this.#session.write("POST", `${V2}/${await this.#id(id, options, true)}/${action}`, body, options);
   }
 
-  /** Returns the path of a memory. A node takes even one character as a prefix, so a short id is looked up first. */
-  async #path(base: string, id: string, options: CallOptions): Promise<string> {
-    if (text(id, "id").length < PREFIX_LENGTH_MIN && !(await this.#wholeId(id, options))) {
-      throw new NotFound(`no memory has the id "${id}", and a prefix needs ${PREFIX_LENGTH_MIN} characters`, 404);
-    }
-    return `${base}/${segment(id, "id")}`;
+  /**
+   * Leaves `metadata.agent_id` to the node. One that names neither the caller nor an author is refused, because it is
+   * data that would be lost.
+   */
+  async #withoutAuthor(body: Fields, { signal }: CallOptions): Promise<Fields> {
+    const author = authorOf(body);
+    const isKnown = author === undefined || authorsRead.has(author) || author === await this.#session.caller({ signal })
+      || (await this.list({ filter: { agent_id: author }, limit: 1, partial: true, signal })).length > 0;
+    if (!isKnown) throw new TypeError(AUTHOR_IS_RESERVED);
+    return body.metadata ? { ...body, metadata: { ...body.metadata, agent_id: undefined } } : body;
   }
 
-  async #wholeId(id: string, options: CallOptions): Promise<string | undefined> {
-    const isShort = id.length < PREFIX_LENGTH_MIN;
-    for (const path of [`${V1}/${segment(id, "id")}`, `${V2}/${segment(id, "id")}/history`]) {
-      // A node refuses a prefix that several ids have.
-      const reply = await this.#session.get(path, {}, options).catch((error) =>
-        (isShort && error instanceof InvalidRequest ? undefined : unlessMissing(error)));
-      if (reply && (!isShort || reply.body.id === id)) return reply.body.id;
+  async #path(id: string, options: CallOptions): Promise<string> {
+    return `${V1}/${await this.#id(id, options)}`;
+  }
+
+  /** Returns an id as a segment. A node takes one character for a prefix, so a short id must be a whole one. */
+  async #id(id: string, options: CallOptions, mayBeRemoved = false): Promise<string> {
+    const name = segment(id, "id");
+    if (id.trim().length >= PREFIX_LENGTH_MIN) return name;
+    const path = mayBeRemoved ? `${V2}/${name}/history` : `${V1}/${name}`;
+    try {
+      if ((await this.#session.get(path, {}, options)).body.id === id) return name;
+    } catch (error) {
+      // An ambiguous prefix is an invalid request.
+      if (!(error instanceof InvalidRequest)) throw error;
     }
-    return undefined;
+    const reason = `a prefix of an id needs at least ${PREFIX_LENGTH_MIN} characters`;
+    throw new InvalidRequest(`"${id}" is too short: ${reason}`, 400);
+  }
+
+  /** When a call is repeated, only the history still knows the prefix. */
+  async #wholeId(id: string, { signal }: CallOptions): Promise<string | undefined> {
+    return (await this.get(id, { signal }) ?? await this.history(id, { signal }).catch(unlessMissing))?.id;
   }
 }

@@ -87,7 +87,6 @@ test("a wrong argument is refused before any request", async (t) => {
     () => db.delete(ID, { ifVersion: undefined }),
     () => db.delete(ID, { ifVersion: 2 ** 53 }),
     () => db.delete(".."),
-    () => db.store("Seat", "aisle", { metadata: { agent_id: "travel-bot" } }),
     () => db.rememberMany(["tea", { role: "user", content: [{ type: "image" }] }]),
     () => db.rememberMany([{ role: "user", parts: ["tea"] }]),
     () => db.records.erase({ space: "bob" }),
@@ -124,11 +123,11 @@ test("a wrong option or a short id reaches nobody else's data", async (t) => {
   }
   // With 17 memories, at least one digit is an ambiguous prefix.
   await Promise.all(Array.from({ length: 16 }, (_, number) => db.store(`${number}`, "text", own)));
-  for (const digit of "0123456789abcdef") assert.equal(await db.delete(digit), false);
-  const short = id.slice(0, 7);
-  assert.deepEqual([await db.get(short), await db.forget(short)], [undefined, false]);
-  for (const name of ["update", "correct", "erase", "history", "revert"]) {
-    await assert.rejects(db[name](short, ...CLIENT[name].slice(1).map(([first]) => first)), mnemedb.NotFound);
+  const tooShort = { name: "InvalidRequest", message: /at least 6/ };
+  for (const memory of await db.list()) await assert.rejects(db.delete(memory.id[0]), tooShort);
+  const short = id.slice(0, 5);
+  for (const name of ["get", "forget", "delete", "update", "correct", "erase", "history", "revert"]) {
+    await assert.rejects(db[name](short, ...CLIENT[name].slice(1).map(([first]) => first)), tooShort);
   }
   assert.deepEqual(await state(), before);
 });
