@@ -43,10 +43,12 @@ import struct RaftCore.SplitMix64
         let filter = try CredentialFilter()
         var names = """
             20250407120000_AddIndexToPersimmons 20250407120000_AddS3KeyToUsersV2 AddIndexToPersimmons20250407120000
-            V20250407_1200__Add_index_to_fk_x test_Parse_ISO8601_Dates_With_Offset JIRA-1234-Add-index-to-persimmons
+            V20250407_1200__Add_index_to_fk_x 1712491200000-CreateUserIdOnAPIKeys JIRA-1234-Add-index-to-persimmons
             """
         #expect(filter.redact(&names) == 0, "\(names)")
         var random = SplitMix64(seed: 1)
+        var phrases = "Unsaved3-Crumpet7-Galore2-Shrimp9-Tundra Correct-Horse-Battery-Staple-Orange-2024"
+        #expect(filter.redact(&phrases) == 2)
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-")
         let keys = (0..<300).map { _ in String((0..<32).map { _ in random.pick(alphabet) }) + "123" }
         var text = keys.joined(separator: " ")

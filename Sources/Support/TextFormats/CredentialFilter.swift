@@ -60,8 +60,10 @@ public struct CredentialFilter: Sendable {
         // A number or a separator.
         #"(?<![A-Za-z])\d++|\d++(?![A-Za-z])|\d{3,}+|[_-]"#,
     ].joined(separator: "|")
-    /// Such a name, or that of a database migration, which begins with a time and a word.
-    private static let codeName = #"(?>\#(nameParts)){1,60}+(?![\w+=-])|20\d{12}_[A-Z][a-z]{2}"#
+    /// Such a name with a date or a leading number, which passphrases lack, or a migration's time and first word.
+    private static let codeName =
+        #"(?=[\w-]{0,100}20\d{6}|(?:[A-Z]{1,10}-?)?\d{3,}[_-])(?>\#(nameParts)){1,60}+(?![\w+=-])"#
+        + #"|20\d{12}_[A-Z][a-z]{2}"#
     /// The first group of each pattern is the text before the credential, which stays.
     private static let patterns = [
         #"()-----BEGIN [A-Z ]{0,30}PRIVATE KEY[A-Z ]{0,10}-----[\s\S]*?(?:-----END [A-Z ]{1,50}-----|\z)"#,
