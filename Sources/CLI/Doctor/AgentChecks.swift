@@ -70,7 +70,9 @@ struct AgentChecks {
             _ = try await store.agentOfKey()
             stores.append(.nodes(store, flags: flags))
         } catch let refused as ErrorResponse where [401, 403].contains(refused.status) {
-            let advice = "give it a valid key: mneme mcp install --client \(client) --api-key KEY"
+            let advice =
+                "replace the key of its saved connection with mneme connection add, or give it one of its own: "
+                + "mneme mcp install --client \(client) --api-key KEY"
             findings.append(
                 .problem(.agent, "the store of \(client) refuses its key (HTTP status \(refused.status))", advice))
         } catch {

@@ -58,15 +58,17 @@ struct CaptureChecks {
             if !ids.isEmpty { cleanable.append((path, ids)) }
         }
         let text = { (count: Int) in
-            "\(namespace) has a client's own text, which can include erased facts, in \(count) of its memories"
+            "\(namespace) may have a client's own text, which can include erased facts, in \(count) of its memories"
         }
         var findings = stride(from: 0, to: cleanable.count, by: Self.conversationsPerCommand).map { start -> Finding in
             let group = cleanable[start...].prefix(Self.conversationsPerCommand)
             let ids = group.flatMap(\.ids)
             let paths = Set(group.compactMap(\.path)).sorted()
-            let mine = command("mine --redact --min-messages 1 --namespace=\(namespace.shellWord)", paths) + " && "
+            let mine = command("mine --clean --namespace=\(namespace.shellWord)", paths) + " && "
             return .warning(
-                .capture, text(ids.count) + ". This erases it and keeps what was said",
+                .capture,
+                text(ids.count)
+                    + ". This erases it and keeps what was said. If the store has keys, use an administrator's",
                 (paths.isEmpty ? "" : mine) + command("erase", ids))
         }
         if !others.isEmpty {
@@ -121,7 +123,8 @@ struct CaptureChecks {
     private static func clientText(in client: StoreClient) async throws -> ClientText {
         var found = ClientText()
         for source in ClientText.sources {
-            try await client.forEachRow("/api/v1/memories", "memories", [("tags", source)]) { found.add($0) }
+            let filter: JSONValue = ["mined_from": .string(source)]
+            try await client.forEachRow("/api/v1/memories", "memories", [("filter", filter.text)]) { found.add($0) }
         }
         let archives = try await client.onEachShard { try await $0.get("/api/v1/archive/stats").rows("by_namespace") }
         let mined = found.namespaces

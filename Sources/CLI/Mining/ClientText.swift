@@ -79,7 +79,7 @@ package struct ClientText {
             let live = parts.filter { $0.archiveReason == nil }.map(\.stored)
             copies.erasable = parts.filter { $0.archiveReason != nil && $0.stored.mayHaveRequests }.map(\.stored.id)
             copies.replaceable = Self.replaceable(among: live, isKnown: isKnown).map(\.id)
-            copies.edited = live.filter { $0.isEdited && $0.showsRequests }.map(\.id)
+            copies.edited = live.filter { $0.isEdited && $0.mayHaveRequests }.map(\.id)
             return copies
         }
     }

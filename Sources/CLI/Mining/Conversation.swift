@@ -138,6 +138,12 @@ struct Conversation {
         messages = kept
     }
 
+    /// Leaves out the messages after a time.
+    mutating func end(at time: Instant) { messages = Array(messages.prefix { $0.time ?? time <= time }) }
+
+    /// For the run of a subagent of Claude Code, the id of the session that started it.
+    var parentSession: String? { format == .claudeCode && id.contains("/") ? String(id.prefix { $0 != "/" }) : nil }
+
     mutating func discard(_ text: String, by label: String) { discarded.append(Message(label: label, text: text)) }
 
     mutating func omit(_ reason: Omission, count: Int = 1) { if count > 0 { omitted[reason, default: 0] += count } }

@@ -76,6 +76,36 @@ final class MinedNamespace {
         conversations[Self.key(conversation.format.source, conversation.id)] ?? []
     }
 
+    /// Returns the keys of the pieces in a conversation's edited memories. The user may have taken text out of them.
+    func editedKeys(of conversation: Conversation) -> Set<String> {
+        ledger?.keys(in: memories(of: conversation).filter(\.isEdited).map(\.id)) ?? []
+    }
+
+    /// Returns the conversations whose ids begin with a prefix, by their keys.
+    func conversations(after prefix: String, from source: String) -> [String: [Stored]] {
+        conversations.filter { $0.key.hasPrefix(Self.key(source, prefix)) }
+    }
+
+    /// Release 0.3.0 stored a subagent's run, and the turns after an edited prompt, under the id of their session and a
+    /// hash of their first line. This gives those memories to their conversation.
+    func adoptFormerIDs(of conversation: Conversation) {
+        let source = conversation.format.source
+        var keys: [String] = []
+        if let session = conversation.parentSession, memories(of: conversation).isEmpty,
+            let first = conversation.messages.first?.pieces.first
+        {
+            keys =
+                conversations(after: session + "#" + Self.opening(of: first), from: source).keys.min().map { [$0] }
+                ?? []
+        } else if conversation.format == .codex, conversation.omitted[.otherBranch] != nil {
+            keys = conversations(after: conversation.id + "#", from: source).keys.sorted()
+        }
+        for key in keys where seen[key] == nil {
+            let parts = conversations.removeValue(forKey: key) ?? []
+            conversations[Self.key(source, conversation.id), default: []] += parts
+        }
+    }
+
     func add(_ memory: JSONValue) {
         ledger?.found(memory)
         titles.insert(memory.string("title"))

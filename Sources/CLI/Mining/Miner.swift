@@ -10,25 +10,6 @@ import TextFormats
 /// Makes the memories of each conversation match it: creates new parts, updates changed ones, and archives those that
 /// the conversation no longer has. It never changes the text of a memory that someone else wrote or edited.
 package final class Miner {
-    package struct Options {
-        let tier: String
-        let expiresAt: String?
-        /// Nil reads every format.
-        package var format: MineFormat?
-        /// Nil uses the default of each format.
-        package var namespace: String?
-        package var messagesMin = 1
-        package var redacts = false
-        package var isDryRun = false
-        /// Whether a hook started this run, and not the user.
-        package var isCapture = false
-
-        package init(tier: String, expiresAt: String?) {
-            self.tier = tier
-            self.expiresAt = expiresAt
-        }
-    }
-
     /// Returns the store, and the agent to whom new memories belong.
     package typealias Connect = () async throws -> (store: StoreClient, author: String)
 
@@ -50,11 +31,15 @@ package final class Miner {
     private(set) var refusedIDs = Set<String>()
     /// Nil unless a hook started this run.
     var deliveries: DeliveryLog?
+    /// The fields that new parts take from those that they replace.
+    var inheritedFields = JSONObject()
+    /// The sessions whose subagents a run that only cleans has read.
+    var cleanedSessions = Set<String>()
     /// The keys of the pieces that a capture sends, by the id of their memory.
     private var sentKeys: [String: [String]] = [:]
 
     package init(_ options: Options, connect: @escaping Connect) throws {
-        filter = options.redacts ? try CredentialFilter() : nil
+        filter = options.redacts || options.onlyCleans ? try CredentialFilter() : nil
         self.options = options
         self.connect = connect
     }
@@ -69,17 +54,21 @@ package final class Miner {
         defer { progress.finish() }
         try await ExportReader(format: options.format, messagesMin: options.messagesMin, into: self).read(paths)
         try await flush()
+        if options.onlyCleans { namespaces.values.forEach(reportUncleaned) }
         summary.refused = refusedIDs.count
         return summary
     }
 
     func add(_ conversation: Conversation) async throws {
         var conversation = conversation
-        if let filter { summary.credentials += conversation.redact(with: filter) }
+        if let until = options.until { conversation.end(at: until) }
+        if let filter, !options.onlyCleans { summary.credentials += conversation.redact(with: filter) }
         summary.conversations += 1
         progress.show("importing conversations")
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
         let namespace = try await namespace(options.namespace ?? conversation.format.defaultNamespace)
+        if options.onlyCleans { return try await clean(conversation, in: namespace) }
+        namespace.adoptFormerIDs(of: conversation)
         if namespace.ledger != nil { conversation.addOutlines() }
         if options.isCapture {
             try await flush()
@@ -88,6 +77,9 @@ package final class Miner {
         }
         conversation.removedKeys = try await removedKeys(of: conversation, in: namespace)
         conversation.removedKeys.formUnion(try await withheldKeys(of: conversation, in: namespace))
+        if options.isCapture || conversation.hasRequestCopies {
+            conversation.removedKeys.formUnion(namespace.editedKeys(of: conversation))
+        }
         let (parts, source) = (conversation.parts, conversation.format.source)
         guard let first = parts.first else {
             return summary.skip(conversation, conversation.isShort ? .tooShort : .noText)
@@ -104,18 +96,11 @@ package final class Miner {
         summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
         try deliveries?.noteAttempt()
         let replaced = ClientText.replaceable(among: stored, isKnown: conversation.hasRequestCopies)
-        if try await lacksStoredMessages(conversation, parts, stored) {
+        if try await lacksStoredMessages(conversation, parts, stored, isReplacing: !replaced.isEmpty) {
             stored += try await append(conversation, id: id, to: stored, in: namespace)
-            if !replaced.isEmpty { fail("conversation \(id) cannot be cleaned, because its transcript is incomplete") }
-            return
+        } else {
+            stored = try await write(parts, of: conversation, id: id, over: stored, replacing: replaced, in: namespace)
         }
-        try await releaseTitles(of: replaced, in: namespace)
-        let refusedCount = refusedIDs.count
-        let kept = stored.filter { part in !replaced.contains { $0.id == part.id } }
-        stored = try await write(parts, of: conversation, id: id, over: kept, in: namespace)
-        guard !replaced.isEmpty else { return }
-        try await flush()
-        if refusedIDs.count == refusedCount { try await retire(replaced, of: id, in: namespace) }
     }
 
     /// Returns the id under which a conversation is stored, or nil if this run has already read the same text. Two
@@ -273,7 +258,7 @@ package final class Miner {
         _ part: Conversation.Part, titled title: String, _ metadata: JSONValue, in namespace: String
     ) async throws -> MinedNamespace.Stored {
         let (now, source) = (Now.text, metadata.string("mined_from"))
-        let memory: JSONValue = [
+        var memory: JSONValue = [
             "id": .string(UUID().uuidString.lowercased()), "tier": .string(options.tier),
             "namespace": .string(namespace),
             "title": .string(title), "content": .string(part.text), "tags": [.string(source)], "priority": 5,
@@ -282,6 +267,7 @@ package final class Miner {
             "expires_at": .nullable(options.expiresAt),
             "metadata": metadata.adding("agent_id", .optional(author)),
         ]
+        for field in inheritedFields.members { memory = memory.adding(field.key, field.value) }
         if part.time == nil { summary.undated += 1 }
         if options.isDryRun {
             summary.planned.append([

@@ -163,16 +163,17 @@ extension MCPCommand {
             let words = options.compactMap { flag, value in value.map { "\(flag)=\($0)" } }
             let endpoints = try server.destination().endpoints.map(\.description).sorted()
             let queue = PendingCapture.queue(for: [client.rawValue, file ?? ""] + words + endpoints)
-            func start(_ capture: PendingCapture, output: String) throws {
-                guard chdir(capture.directory) == 0 else { throw ToolError("enter \(capture.directory)", errno: errno) }
-                let arguments = ["mcp", "capture", "--queue=\(queue)"] + words + ["--", capture.transcript]
+            func start(_ last: [String], output: String) throws {
                 _ = try ChildProcess(
-                    executable: SystemText.ownExecutable(), arguments: arguments, outputPath: output,
-                    input: STDIN_FILENO)
+                    executable: SystemText.ownExecutable(),
+                    arguments: ["mcp", "capture", "--queue=\(queue)"] + words + last,
+                    outputPath: output, input: STDIN_FILENO)
             }
-            let own = PendingCapture(transcript, in: ".", queue: queue)
-            try start(own, output: log.path)
-            for capture in try own.retries() { try start(capture, output: log.retryPath) }
+            try start(["--", transcript], output: log.path)
+            for other in try PendingCapture(transcript, queue: queue).retries() {
+                guard chdir(other.directory) == 0 else { continue }
+                try start(["--retry", "--", other.transcript], output: log.retryPath)
+            }
         }
     }
 }

@@ -26,6 +26,39 @@ struct CapturedTranscriptTests {
             """)
     }
 
+    @Test func `a retry sends only what had been said, and only to the same project`() async throws {
+        try await shell(
+            """
+            git remote add origin git@git.test:acme/shop
+            say user One
+            say assistant Noted
+            fails 'is sent again' mneme mcp capture --queue q --timeout 1 --endpoints unix:$HOME/none s.jsonl
+            say user Private
+            git remote set-url origin git@git.test:globex/billing
+            mneme mcp capture --queue q --retry s.jsonl | lacks .
+            git remote set-url origin git@git.test:acme/shop
+            mneme mcp capture --queue q --retry s.jsonl | grep '2 kept'
+            """)
+    }
+
+    @Test func `a turn that is taken back and repeated is stored, and text that was edited out is not`() async throws {
+        try await shell(
+            """
+            for text in yes no yes; do
+              parent=
+              say user $text
+              say assistant swordfish
+              stop
+              grep -q "]: $text" stored
+            done
+            mneme update $(holder swordfish) --content Edited
+            say user Thanks
+            stop
+            lacks swordfish stored
+            grep -q Thanks stored
+            """)
+    }
+
     @Test func `a transcript of an unknown format is reported, and an empty one is not`() async throws {
         try await shell(
             """
@@ -41,19 +74,23 @@ struct CapturedTranscriptTests {
             #"""
             say user One
             say assistant Noted
-            mkdir -p ~/.claude/projects/shop
-            cp s.jsonl ~/.claude/projects/shop
             say user 'SessionStart hook additional context: swordfish'
             capture
+            say user Private
+            mkdir -p ~/.claude/projects/shop
+            sed '3s/^{/{"type":"api-request-blob",/' s.jsonl > ~/.claude/projects/shop/s.jsonl
+            mneme update $(holder One) --tags keep
             mneme doctor | lacks 'own text'
             mneme export | sed s/mined_version/other/ > all.json
             port=${MNEME_ENDPOINTS##*:}
             elsewhere
             mneme import all.json
             mneme doctor --connection personal --port $port | sed -n 's/.*-> mneme mine/mneme mine/p' > commands
+            head -1 s.jsonl | fails 'lacks stored messages' mneme mine --clean -n shop/conversations -
             source ./commands
             mneme export > all.json
-            lacks swordfish all.json
+            lacks 'swordfish\|Private' all.json
+            grep keep all.json
             grep 'One.*Noted' all.json
             """#)
     }

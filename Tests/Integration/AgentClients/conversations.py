@@ -198,6 +198,15 @@ class Codex(Case):
         self.user.talk("codex exec resume --last Two", Refusal(), may_fail=True)
         self.assertEqual(self.user.texts(), [said("One", "First", "Two")])
 
+    def test_an_archived_thread_is_captured(self) -> None:
+        self.install("codex")
+        with CodexServer(self.user) as codex:
+            thread = codex.start()
+            codex.turn(thread, "One", "First")
+            codex.turn(thread, "Two", Refusal())
+            codex.call("thread/archive", threadId=thread)
+        self.assertEqual(self.user.texts(), [said("One", "First", "Two")])
+
     def test_doctor_reports_hooks_until_they_are_approved(self) -> None:
         self.assertIn("/hooks", self.user.shell("mneme mcp install --client codex --hooks --capture"))
         self.assertIn("/hooks", self.findings("agent")[0]["advice"])

@@ -17,7 +17,8 @@ enum MineCommand {
             .option("namespace", "n", help: "Namespace; by default <format>-export, or notes"),
             .option("tier", "t", help: "Tier: short, mid or long; by default long, or mid when run as ai-memory"),
             .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"),
-            .flag("redact", help: "Leave out text that looks like a credential"), .dryRun,
+            .flag("redact", help: "Leave out text that looks like a credential"),
+            .flag("clean", help: "Only take the client's own text out of stored sessions; see mneme doctor"), .dryRun,
         ]
     ) { call in
         let format = try call["format"].map { name in
@@ -32,6 +33,7 @@ enum MineCommand {
         options.namespace = call["namespace"]
         options.messagesMin = call.count("min-messages")
         options.redacts = call.flag("redact")
+        options.onlyCleans = call.flag("clean")
         options.isDryRun = call.flag("dry-run")
         let miner = try Miner(options) {
             let store = try await call.collectedStore()

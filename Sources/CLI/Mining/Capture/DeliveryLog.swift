@@ -75,7 +75,8 @@ package struct DeliveryLog {
     /// Returns the pieces that may have reached a store.
     /// - Parameter mayRetry: leaves out those whose only attempts went to this destination, and failed.
     func sentPieces(mayRetry: Bool) -> [Conversation.Piece] {
-        let copied = prefixes.lastIndex(where: has) ?? -1
+        // Within one conversation the keys decide, because a user can take a turn back and then repeat it.
+        let copied = prefixes.lastIndex { has($0) && !has(conversation.id + $0) } ?? -1
         return conversation.pieces.filter {
             $0.message <= copied || $0.keys.contains(where: has)
                 || (has("tried " + $0.key) && !(mayRetry && has(destination + $0.key)))
@@ -97,7 +98,8 @@ package struct DeliveryLog {
 
     mutating func noteDelivery(except refused: Set<String>) throws {
         let keys = conversation.pieces.map(\.key).filter { !refused.contains($0) }
-        try add(keys + prefixes.suffix(refused.isEmpty ? 1 : 0))
+        try add(
+            keys + prefixes.suffix(refused.isEmpty ? 1 : 0).filter { !has($0) }.flatMap { [$0, conversation.id + $0] })
     }
 
     private func has(_ fact: String) -> Bool { marks.contains(ArraySlice(fact.fingerprint.utf8)) }

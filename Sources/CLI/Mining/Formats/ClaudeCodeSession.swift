@@ -69,7 +69,8 @@ struct ClaudeCodeSession {
         tree.add(record)
         guard record["type"] == Self.requestCopyType else { return }
         session.hasRequestCopies = true
-        session.discard(SessionBlocks(content, by: speaker, isFromCodex: false).text, by: speaker)
+        let text = SessionBlocks(content, by: speaker, isFromCodex: false).text
+        session.discard((replies.texts(inClaudeCode: record) + [text]).joinedLines, by: speaker)
     }
 
     private mutating func add(_ record: JSONValue, _ content: JSONValue?, by speaker: String) {

@@ -2,29 +2,36 @@ import JSON
 import StoreAccess
 import TextFormats
 
-/// The two cases in which a session's stored parts are not simply updated: its transcript has lost messages that they
-/// hold, or they hold `ClientText`.
+/// Keeps the stored messages that a session's transcript has lost.
 extension Miner {
     /// The characters by which a stored message is recognized.
     private static let openingLength = 60
 
     /// Returns whether a transcript that may be incomplete neither has nor takes back some stored message.
     func lacksStoredMessages(
-        _ conversation: Conversation, _ parts: [Conversation.Part], _ stored: [MinedNamespace.Stored]
+        _ conversation: Conversation, _ parts: [Conversation.Part], _ stored: [MinedNamespace.Stored], isReplacing: Bool
     ) async throws -> Bool {
         let stored = stored.filter { !$0.isEdited }
         guard conversation.messages[0].key != nil, !stored.isEmpty, !options.isDryRun else { return false }
         let new = parts.map(\.text).joined()
         let isShorter = new.utf8.count < stored.map(\.bytes).reduce(0, +)
-        guard conversation.mayLackRecords || (isShorter && options.isCapture) else { return false }
+        let isInDoubt = conversation.mayLackRecords || isReplacing
+        guard isInDoubt || (isShorter && options.isCapture) else { return false }
         let old = try await texts(of: stored).sorted { $0.key < $1.key }.map(\.value).joined()
         if new.utf8.starts(with: old.utf8) { return false }
         // A file that was cut at the end of a line shows no damage.
-        guard conversation.mayLackRecords || old.utf8.starts(with: new.utf8) else { return false }
+        guard isInDoubt || old.utf8.starts(with: new.utf8) else { return false }
         var unexplained = Dictionary(grouping: openings(in: old)) { $0 }.mapValues(\.count)
         let discarded = conversation.discarded.map { PlainText.withoutControls($0.pieces.joined()) }
-        for opening in ([new] + discarded).flatMap(openings) { unexplained[opening]? -= 1 }
-        return unexplained.values.contains { $0 > 0 }
+        var others: [Substring] = []
+        for opening in ([new] + discarded).flatMap(openings) {
+            if unexplained[opening] ?? 0 > 0 { unexplained[opening]? -= 1 } else { others.append(opening) }
+        }
+        // An earlier run may have redacted more.
+        return unexplained.contains { opening, count in
+            guard count > 0, let mark = opening.firstRange(of: "[cred") else { return count > 0 }
+            return !others.contains { $0.hasPrefix(opening[..<mark.lowerBound]) }
+        }
     }
 
     /// Returns the start of each message in the stored form of a session.
@@ -41,9 +48,8 @@ extension Miner {
     ) async throws -> [MinedNamespace.Stored] {
         let lines = Set(try await texts(of: stored).values.flatMap { $0.split(whereSeparator: \.isNewline) })
         let held = namespace.ledger?.keys(in: stored.map(\.id)) ?? []
-        let edited = namespace.ledger?.keys(in: stored.filter(\.isEdited).map(\.id)) ?? []
         var rest = conversation
-        rest.removedKeys.formUnion(edited)
+        rest.removedKeys.formUnion(namespace.ledger?.keys(in: stored.filter(\.isEdited).map(\.id)) ?? [])
         for piece in conversation.pieces where held.isEmpty || !held.isDisjoint(with: piece.keys) {
             if lines.isSuperset(of: piece.text.split(whereSeparator: \.isNewline)) {
                 rest.removedKeys.insert(piece.key)
@@ -54,21 +60,5 @@ extension Miner {
         summary.unchanged += stored.count
         let first = (stored.map(\.part).max() ?? 0) + 1
         return try await write(new, from: first, of: conversation, id: id, over: [], in: namespace)
-    }
-
-    /// Renames parts, so that their replacements can be stored before they are archived.
-    func releaseTitles(of parts: [MinedNamespace.Stored], in namespace: MinedNamespace) async throws {
-        for part in parts {
-            try await connected().store.update(part.id, ["title": .string("Replaced " + part.id)])
-            namespace.release(part.title)
-        }
-    }
-
-    /// Archives parts whose replacements are stored. The ledger comes first, so that no message counts as removed.
-    func retire(_ parts: [MinedNamespace.Stored], of conversation: String, in namespace: MinedNamespace) async throws {
-        for part in parts { namespace.ledger?.set([], of: part.id, in: conversation) }
-        try await flush()
-        for part in parts { try await archive(part, because: ClientText.archiveReason) }
-        summary.replaced += parts.count
     }
 }

@@ -1,0 +1,27 @@
+import TextFormats
+
+extension Miner {
+    /// What a run reads, and how it stores that.
+    package struct Options {
+        let tier: String
+        let expiresAt: String?
+        /// Nil reads every format.
+        package var format: MineFormat?
+        /// Nil uses the default of each format.
+        package var namespace: String?
+        package var messagesMin = 1
+        package var redacts = false
+        package var isDryRun = false
+        /// Whether a hook started this run, and not the user.
+        package var isCapture = false
+        /// Whether only `ClientText` is replaced, and no message is added.
+        package var onlyCleans = false
+        /// Later messages are left out.
+        package var until: Instant?
+
+        package init(tier: String, expiresAt: String?) {
+            self.tier = tier
+            self.expiresAt = expiresAt
+        }
+    }
+}
