@@ -41,7 +41,7 @@ public struct ClientOptions: Hashable, Sendable {
     /// The trace context for calls that are made while `TraceHeaders.current` is nil.
     public var trace = TraceHeaders.ofEnvironment
     /// A lease as `NAME/TOKEN`, sent as `If-Lease`. Writes then take effect only while it is held. It defaults to
-    /// `MNEME_LEASE`, and `HeldLease.guarding` overrides it.
+    /// `MNEME_LEASE`, and `HeldLease.guarding` adds to it.
     public var ifLease = getenv(ClientOptions.leaseVariable).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
     /// The only shard of a fleet that serves the requests, sent as `X-Mneme-Shard`.
     package var shard: String?

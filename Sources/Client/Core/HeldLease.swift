@@ -1,9 +1,26 @@
 import JSON
+import Synchronization
 
 /// A lease that this process has acquired.
 public struct HeldLease: Hashable, Sendable {
-    /// The leases that guard the writes of the current task, innermost first, in the form of `ClientOptions.ifLease`.
-    @TaskLocal static var current: [String] = []
+    /// One call of `guarding`. A task that it starts inherits this, and can outlive it.
+    final class Block: Sendable {
+        enum State { case running, succeeded, failed }
+
+        let condition: String
+        let state = Mutex(State.running)
+
+        init(_ condition: String) { self.condition = condition }
+    }
+
+    /// Innermost first.
+    @TaskLocal private static var blocks: [Block] = []
+    /// The leases that guard the writes of the current task, in the form of `ClientOptions.ifLease`: the innermost, and
+    /// the outer ones whose blocks have not succeeded.
+    static var current: [String] {
+        let outer = blocks.dropFirst().filter { block in block.state.withLock { $0 != .succeeded } }
+        return (Array(blocks.prefix(1)) + outer).map(\.condition)
+    }
     /// Replaces all leases in a request to a node that takes only one.
     @TaskLocal static var single: String?
 
@@ -36,7 +53,14 @@ public struct HeldLease: Hashable, Sendable {
     public func guarding<Result>(
         isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
     ) async rethrows -> Result {
-        try await Self.$current.withValue([condition] + Self.current, operation: body)
+        let block = Block(condition)
+        let running = Self.blocks.filter { block in block.state.withLock { $0 == .running } }
+        var end = Block.State.failed
+        defer { block.state.withLock { [end] in $0 = end } }
+        let result = try await Self.$blocks.withValue([block] + running, operation: body)
+        // A block is cancelled when its lease is lost.
+        if !Task.isCancelled { end = .succeeded }
+        return result
     }
 
     /// When to renew the lease: after a third of its time to live.
