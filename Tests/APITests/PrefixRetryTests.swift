@@ -8,7 +8,7 @@ import Testing
 
 /// The writes that accept an id prefix.
 enum PrefixWrite: CaseIterable {
-    case update, delete, promote, correct, revert, erase, correctTool, forgetTool, promoteTool
+    case update, delete, promote, correct, revert, erase, correctTool, replacingTool, forgetTool, promoteTool
 
     static let prefix = "0badcafe"
     static let firstID = prefix + "-0000-4000-8000-000000000001"
@@ -36,9 +36,11 @@ enum PrefixWrite: CaseIterable {
     }
 
     private func send(id: String, version: String, to node: KeyedNode) async -> APIResponse {
-        func tool(_ name: String, _ more: String = "", profile: String = "agent") async -> APIResponse {
+        func tool(
+            _ name: String, _ more: String = "", naming key: String = "id", profile: String = "agent"
+        ) async -> APIResponse {
             await node.rpc(
-                "tools/call", "'name':'\(name)','arguments':{'id':'\(id)'\(more)}", profile: profile, by: nil)
+                "tools/call", "'name':'\(name)','arguments':{'\(key)':'\(id)'\(more)}", profile: profile, by: nil)
         }
         let post = "POST /api/v2/memories/\(id)/"
         return switch self {
@@ -49,6 +51,7 @@ enum PrefixWrite: CaseIterable {
         case .revert: await node.call(post + "revert", "{'version':\(version)}", by: nil)
         case .erase: await node.call(post + "erase", "{'wait_ms':0}", by: nil)
         case .correctTool: await tool("correct", ",'text':'torch'")
+        case .replacingTool: await tool("remember", ",'text':'torch','namespace':'eu/west'", naming: "replaces")
         case .forgetTool: await tool("forget")
         case .promoteTool: await tool("memory_promote", ",'to_namespace':'eu'", profile: "all")
         }
@@ -76,9 +79,16 @@ struct PrefixRetryTests {
         }
     }
 
-    @Test(arguments: PrefixWrite.allCases, [PrefixWrite.prefix, PrefixWrite.firstID])
-    func `a key that expires before apply starts a new write`(write: PrefixWrite, id: String) async throws {
-        let fixture = try APIFixture()
+    @Test(
+        arguments: PrefixWrite.allCases,
+        [(PrefixWrite.prefix, false), (PrefixWrite.prefix, true), (PrefixWrite.firstID, false)])
+    func `a key that expires before apply starts a new write`(
+        write: PrefixWrite, form: (id: String, isInFleet: Bool)
+    ) async throws {
+        let fleet = form.isInFleet ? try await TestFleet(shards: 2) : nil
+        defer { withExtendedLifetime(fleet) {} }
+        let fixture = try fleet?["s1"] ?? APIFixture()
+        let id = form.id
         let send = try await write.prepare(as: id, on: KeyedNode(fixture))
         await KeyedNode(fixture).with("Idempotency-Key", "once").store(in: "world", by: nil)
         let operations = fixture.operations
@@ -94,6 +104,7 @@ struct PrefixRetryTests {
         }
         await agreeOnTime(after: 0)
         await agreeOnTime(after: 1)
+        if form.isInFleet { KeyedNode(fixture).clock.advance(seconds: 86_399) }
         fixture.service.delayProposal { await agreeOnTime(after: 90_000) }
         let response = await send(fixture)
         #expect(response.status < 300 && !response.text.contains("isError"), "\(response.text)")

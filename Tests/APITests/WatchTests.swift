@@ -112,10 +112,26 @@ import Testing
         #expect(try await browser.changes(through: "n299") == ["stored n299"])
     }
 
-    @Test func `progress is a named event whose data field released clients skip`() async throws {
+    @Test func `progress is a named event that has a data field only for EventSource`() async throws {
         let node = try KeyedNode()
         let start = try await position(node)
-        expectSame(await node.call("GET /api/v2/watch", by: nil).text, "event: progress\nid: \(start)\ndata:\n\n")
+        expectSame(await node.call("GET /api/v2/watch", by: nil).text, "event: progress\nid: \(start)\n\n")
+        let browser = node.with("Accept", "text/event-stream")
+        expectSame(await browser.call("GET /api/v2/watch", by: nil).text, "event: progress\nid: \(start)\ndata:\n\n")
+    }
+
+    @Test func `the purge of a live memory's earlier text is not reported`() async throws {
+        let node = try KeyedNode()
+        let id = await node.store(201, "old", in: "n", by: nil)
+        let row = """
+            {'id':'\(id)','title':'old','content':'new','namespace':'n','tier':'long',
+            'updated_at':'2020-01-01T00:00:00Z','created_at':'2020-01-01T00:00:00Z'}
+            """
+        await node.expect(200, "POST import?on_conflict=replace", "{'memories':[\(row)]}", by: nil)
+        let reader = try await watch(node)
+        #expect(await node.expect(200, "DELETE archive", by: nil)["purged"] == 1)
+        await node.store(201, "last", in: "n", by: nil)
+        #expect(try await reader.changes(through: "last") == ["stored last"])
     }
 
     @Test func `a delete between a list and the watch is reported`() async throws {

@@ -19,7 +19,7 @@ import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 MNEME = os.environ.get("MNEME", str(ROOT / ".build/release/mneme"))
@@ -72,7 +72,7 @@ class Sandbox:
             name: value for name, value in os.environ.items() if not re.match("(?i)PG|MNEME_|XDG_|.*_PROXY$", name)}
         self.environment["HOME"] = str(self.home)
 
-    def __enter__(self) -> "Sandbox":
+    def __enter__(self) -> Self:
         signal.signal(signal.SIGTERM, signal.default_int_handler)
         return self
 

@@ -16,6 +16,8 @@ public struct LegacySettings: Sendable {
     public private(set) var isLoaded = false
     /// A description of the first invalid line in the file, if any.
     public private(set) var problem: String?
+    /// Whether a line that is meant to set `api_key` is invalid.
+    public private(set) var hasInvalidKey = false
     /// The path of a file that may hold settings but cannot be read.
     public private(set) var unreadablePath: String?
 
@@ -68,10 +70,15 @@ public struct LegacySettings: Sendable {
                 closing =
                     [("[", "]"), ("\"\"\"", "\"\"\"")].first { rest.hasPrefix($0) && !rest.dropFirst().contains($1) }?.1
                 values[key] = Self.scalar(rest)
+                if !table.isEmpty, Self.kind(of: name(sides[0])) != nil {
+                    problem = problem ?? "line \(index + 1): \(name(sides[0])) must come before the first [table]"
+                }
                 guard let kind = Self.kind(of: key), values[key]?.kindName != kind else { continue }
                 values[key] = nil
+                hasInvalidKey = hasInvalidKey || key == "api_key"
                 problem = problem ?? "line \(index + 1): \(key) must be of the type \(kind)"
             } else {
+                hasInvalidKey = hasInvalidKey || line.hasPrefix("api_key")
                 problem = problem ?? "line \(index + 1): expected key = value"
             }
         }

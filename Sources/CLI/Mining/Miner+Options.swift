@@ -1,7 +1,7 @@
 import TextFormats
 
+/// What a run reads, and how it stores that.
 extension Miner {
-    /// What a run reads, and how it stores that.
     package struct Options {
         let tier: String
         let expiresAt: String?

@@ -11,6 +11,8 @@ public struct ProjectMove {
         public let title: String
         public let target: String
         let updatedAt: String
+        /// The current memory, if the link towards it leads through an archived one, which does not move.
+        var distantSuccessor: String?
     }
 
     /// The start of the key of each record that capture keeps about a memory.
@@ -23,6 +25,19 @@ public struct ProjectMove {
     /// Lists the memories in and below `source`. The oldest is first, so that the updates keep their order.
     /// - Parameter prefixes: The ids to move, or their prefixes. Empty means all.
     public func plan(from source: String, to target: String, prefixes: [String]) async throws -> [Step] {
+        let all = try await list(from: source, to: target)
+        let chosen = try prefixes.map { prefix in
+            let ids = all.map(\.id).filter { $0.hasPrefix(prefix) }
+            if ids.contains(prefix) { return prefix }
+            guard ids.count == 1 else {
+                throw ToolError("\(ids.count) memories in \(source) match the id '\(prefix)'; nothing was moved")
+            }
+            return ids[0]
+        }
+        return try await chains(of: prefixes.isEmpty ? all.map(\.id) : chosen, among: all)
+    }
+
+    private func list(from source: String, to target: String) async throws -> [Step] {
         var (steps, cursor) = ([Step](), "")
         let path = "/api/v1/memories?subtree=true&limit=200&namespace=\(QueryString.percentEncoded(source))&cursor="
         repeat {
@@ -37,35 +52,41 @@ public struct ProjectMove {
             }
             cursor = page["next"]?.stringValue ?? ""
         } while !cursor.isEmpty
-        let chosen = try Set(
-            prefixes.map { prefix in
-                let ids = steps.map(\.id).filter { $0.hasPrefix(prefix) }
-                if ids.contains(prefix) { return prefix }
-                guard ids.count == 1 else {
-                    throw ToolError("\(ids.count) memories in \(source) match the id '\(prefix)'; nothing was moved")
-                }
-                return ids[0]
-            })
-        return steps.filter { chosen.isEmpty || chosen.contains($0.id) }.sorted { $0.updatedAt < $1.updatedAt }
+        return steps.sorted { $0.updatedAt < $1.updatedAt }
     }
 
-    /// Lists the memories and conversations of a project that were written after a time, oldest first. Those that they
-    /// correct are included, because a correction holds only within one namespace.
+    /// Returns some memories with their whole chains of corrections, because a chain holds only within one namespace.
+    private func chains(of ids: [String], among all: [Step]) async throws -> [Step] {
+        guard !ids.isEmpty else { return [] }
+        var all = all
+        var neighbors: [String: [String]] = [:]
+        for (index, step) in all.enumerated() {
+            let found = try await client.corrections(of: step.id)
+            guard let next = found.successors.first else { continue }
+            if !found.linked.contains(next) { all[index].distantSuccessor = found.successors.last }
+            for other in [next] + found.linked {
+                neighbors[step.id, default: []].append(other)
+                neighbors[other, default: []].append(step.id)
+            }
+        }
+        var pending = ids
+        var chosen = Set<String>()
+        while let id = pending.popLast() {
+            if chosen.insert(id).inserted { pending += neighbors[id] ?? [] }
+        }
+        return all.filter { chosen.contains($0.id) }
+    }
+
+    /// Lists the memories and conversations of a project that were written after a time, with their chains.
     /// - Parameter limit: Stops once this many are found.
     func plan(from source: String, to target: String, after time: String, limit: Int = .max) async throws -> [Step] {
-        let all = try await plan(from: source, to: target, prefixes: [])
+        let all = try await list(from: source, to: target)
             .filter { [target, target + "/conversations"].contains($0.target) }
-        var (pending, chosen) = ([String](), Set<String>())
+        var pending: [String] = []
         for step in all where pending.count < limit && Timestamp.isLater(step.updatedAt, than: time) {
             if try await hasChanged(step.id, after: time) { pending.append(step.id) }
         }
-        while let id = pending.popLast() {
-            guard chosen.insert(id).inserted else { continue }
-            for link in try await client.memory(id: id)?.links ?? [] where link.relation == "supersedes" {
-                pending += [link.sourceID, link.targetID]
-            }
-        }
-        return all.filter { chosen.contains($0.id) }
+        return try await chains(of: pending, among: all)
     }
 
     /// Compares versions, because a recall that promotes a memory also sets `updated_at`.
@@ -134,6 +155,12 @@ public struct ProjectMove {
         var conflict: String?
         for title in [nil, "\(step.title) (\(step.id))"] {
             do {
+                if let successor = step.distantSuccessor {
+                    let link: JSONValue = [
+                        "source_id": .string(successor), "target_id": .string(step.id), "relation": "supersedes",
+                    ]
+                    _ = try await client.document("POST", "/api/v1/links", body: link.objectValue)
+                }
                 let result = try await client.update(id: step.id, UpdateRequest(title: title, namespace: step.target))
                 return result == .notFound ? "it no longer exists" : nil
             } catch {

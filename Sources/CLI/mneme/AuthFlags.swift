@@ -44,6 +44,7 @@ struct AuthFlags: ParsableArguments {
             throw ToolError(
                 "cannot read \(path), which may hold an api_key; set AI_MEMORY_NO_CONFIG=1 to start without that file")
         }
+        guard !legacy.hasInvalidKey else { throw ToolError(#"write the key in \#(legacy.path) as: api_key = "KEY""#) }
         guard let key = legacy.apiKey else { return nil }
         guard !key.contains("\\") else {
             throw ToolError(

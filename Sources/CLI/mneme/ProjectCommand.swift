@@ -42,7 +42,7 @@ struct ProjectCommand: ParsableCommand {
 
         @Argument(help: "The namespace that has the memories.") var from: String
         @Argument(help: "The namespace that gets them.") var to: String
-        @Argument(help: "Move only the memories with these ids.") var ids: [String] = []
+        @Argument(help: "Move only the memories with these ids, and their corrections.") var ids: [String] = []
         @Flag(help: "List the memories without moving them.") var dryRun = false
         @Option(name: .long, help: ClientArguments.agentHelp) var agentId: String?
         @OptionGroup var client: ClientArguments

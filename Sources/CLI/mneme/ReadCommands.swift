@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import JSON
 import Posix
+import StoreAccess
 
 /// `mneme search`: full-text search for memories that contain all given words.
 struct SearchCommand: AsyncParsableCommand {
@@ -17,7 +18,7 @@ struct SearchCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("Words that must all occur. Quotes are optional.", valueName: "query"))
     var words: [String]
 
-    @Option(name: .shortAndLong, help: "Only this namespace.") var namespace: String?
+    @Option(name: .shortAndLong, help: "Only this namespace. (default: all)") var namespace: String?
     @Option(name: .shortAndLong, help: "Only this tier: short, mid or long.") var tier: String?
     @Option(name: .long, help: "Maximum number of results.") var limit = 20
     @Option(name: .long, help: LocalTime.sinceHelp, transform: LocalTime.begin) var since: String?
@@ -71,8 +72,8 @@ struct RecallCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("A question or topic. Quotes are optional.", valueName: "context"))
     var words: [String]
 
-    @Option(name: .shortAndLong, help: "Only this namespace and, if it contains a slash, its ancestors.") var namespace:
-        String?
+    @Option(name: .shortAndLong, help: "Only this namespace and, if it contains a slash, its ancestors. (default: all)")
+    var namespace: String?
     @Option(name: .long, help: "Maximum number of results.") var limit = 10
     @Option(name: .long, help: "Only memories with this tag.") var tags: String?
     @Option(name: .long, help: LocalTime.sinceHelp, transform: LocalTime.begin) var since: String?
@@ -121,6 +122,10 @@ struct RecallCommand: AsyncParsableCommand {
             Console.write(page.memories.map { RecalledText.line($0) + "\n" }.joined())
         } else {
             MemoryOutput.recalled(page.memories, context: context, mode: mode, barShowsScore: true)
+            for memory in page.memories {
+                guard let later = memory.followedBy.map(MemoryText.shortID) else { continue }
+                Console.error("note: \(MemoryText.shortID(memory.id)) may be outdated: see \(later)")
+            }
         }
         page.printHint()
     }
@@ -137,7 +142,7 @@ struct ListCommand: AsyncParsableCommand {
             mneme list --filter '{"user":"ann","year":{"$gte":2025}}'
             """)
 
-    @Option(name: .shortAndLong, help: "Only this namespace.") var namespace: String?
+    @Option(name: .shortAndLong, help: "Only this namespace. (default: all)") var namespace: String?
     @Option(name: .shortAndLong, help: "Only this tier: short, mid or long.") var tier: String?
     @Option(name: .long, help: "Maximum number of results.") var limit = 20
     @Option(name: .long, help: "Number of results to skip.") var offset = 0
@@ -159,15 +164,23 @@ struct ListCommand: AsyncParsableCommand {
         filter.reachesSubtree = subtree
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
-        let page = try await client.memoryClient().list(filter, consistency: read.consistency)
+        let cluster = try await client.memoryClient()
+        let page = try await cluster.list(filter, consistency: read.consistency)
             .cut("memories", to: limit, beyondPage: "continue with --offset")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             print(page.document.text)
             return
         }
-        MemoryOutput.listed(page.memories)
-        page.printHint()
+        defer { page.printHint() }
+        // The further reads need a leader, which a list with a weaker consistency does not.
+        guard MemoryText.current.usesColor, read.consistency == .linearizable, !page.memories.isEmpty else {
+            return MemoryOutput.listed(page.memories)
+        }
+        for var memory in page.memories {
+            memory.fields["superseded_by"] = .optional(try await cluster.corrections(of: memory.id).successors.last)
+            Console.write(RecalledText.line(memory) + "\n")
+        }
     }
 }
 

@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import JSON
 import Operations
+import Posix
 
 /// Prints memories for a person: each text once, after its id, date and namespace.
 enum RecalledText {
@@ -9,8 +10,9 @@ enum RecalledText {
 
     static func line(_ memory: MemoryRecord) -> String {
         let metadata = memory.fields["metadata"]?.objectValue ?? JSONObject()
-        let date = Memory.statedAt(created: memory.createdAt, updated: memory.updatedAt, metadata: metadata)
-        var heading = "\(MemoryText.shortID(memory.id))  \(date.prefix(10))  (\(memory.namespace))"
+        let time = Memory.statedAt(created: memory.createdAt, updated: memory.updatedAt, metadata: metadata)
+        let date = Memory.date(of: time, utcOffsetMinutes: SystemText.utcOffsetMinutes())
+        var heading = "\(MemoryText.shortID(memory.id))  \(date)  (\(memory.namespace))"
         if let current = memory.supersededBy {
             heading += "  outdated: corrected by \(MemoryText.shortID(current))"
         } else if let later = memory.followedBy {

@@ -37,6 +37,7 @@ extension ApplyContext {
         memory.expiresAt = nil
         memory.updatedAt = later(command.at, than: existing.memory.updatedAt)
         if meta.has(.historyFixes) { memory.keepDate(of: existing.memory) }
+        noteSharing(of: &memory, over: existing.memory, isConfirmed: true)
         memory.version = version
         try write(memory, over: existing)
         return .promoted(id: memory.id)
@@ -59,7 +60,8 @@ extension ApplyContext {
             StoreCommand(
                 id: command.cloneID, tier: memory.tier, namespace: target, title: memory.title,
                 content: memory.content, tags: memory.tags, priority: memory.priority, confidence: memory.confidence,
-                source: memory.source, at: command.at, expiresAt: memory.expiresAt, metadata: memory.metadata))
+                source: memory.source, at: command.at, expiresAt: memory.expiresAt, metadata: memory.metadata),
+            isCopy: true)
         guard case .stored(let id, _, _) = outcome else { return outcome }
         _ = try linkIfAbsent(
             ImportedLink(

@@ -8,6 +8,14 @@ enum StandardRow {
     /// The standard of this namespace name applies to all namespaces.
     static let everyNamespace = "*"
     static func title(_ namespace: String) -> String { "_standard:\(namespace)" }
+    static func placeholderText(_ namespace: String) -> String { "namespace standard for \(namespace)" }
+}
+
+extension Memory {
+    /// Whether the memory only holds a policy that was set without a text.
+    public var isPlaceholder: Bool {
+        tags.contains(StandardRow.tag) && content == StandardRow.placeholderText(namespace)
+    }
 }
 
 extension ApplyContext {

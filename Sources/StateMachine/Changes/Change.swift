@@ -109,6 +109,8 @@ public struct Change: Hashable, Sendable, Codable {
     /// The `detail` of a promotion that recalls caused, from feature level 9 on. It does not change the version.
     public static let promotedByRecall = "promoted by recall"
 
+    /// The `detail` of a purge that removes only an earlier text of a live memory.
+    public static let earlierText = "earlier_text"
     /// The origin of the removal of a link or standard together with its memory. Peers remove those themselves.
     public static let cascade = "removed with its memory"
     /// The origin of a change that only resends a memory to the peers, because one of them has a wrong version.

@@ -29,6 +29,8 @@ public enum FeatureLevel {
     public static let fleet: UInt16 = 12
     /// Level 13 adds a total limit on history, and corrects the rules of undo, erasure, policies and `remember`.
     public static let historyFixes: UInt16 = 13
+    /// Level 14 adds the rules of `ApplyRule`: which texts are one fact, which of them is current, and how long it lives.
+    public static let facts: UInt16 = 14
     /// The highest level that this build supports.
-    public static let max = historyFixes
+    public static let max = facts
 }

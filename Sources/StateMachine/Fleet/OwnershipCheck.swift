@@ -100,9 +100,12 @@ extension ApplyContext {
         return footprint
     }
 
-    /// Returns an earlier state of a memory, in the memory's last namespace if its own belongs to another shard.
+    /// Returns an earlier state of a memory. Only feature level 13 puts it into the memory's last namespace if its own
+    /// belongs to another shard.
     func placedOnThisShard(_ old: Memory) throws(StoreError) -> Memory {
-        guard meta.has(.historyFixes), fleet?.owns(old.namespace) == false else { return old }
+        guard meta.has(.historyFixes), !meta.has(.revertNeedsOwnNamespace), fleet?.owns(old.namespace) == false else {
+            return old
+        }
         var placed = old
         placed.namespace = try lastNamespace(of: old.id) ?? old.namespace
         return placed

@@ -33,6 +33,8 @@ public struct IDMatches: Codable, Sendable {
     public var former: [String] = []
     /// Whether an earlier attempt of the request did something here.
     public var hasOutcome = false
+    /// When the outcome of that attempt expires.
+    public var outcomeEnd: Int64?
     /// For `known`: when each live memory was last changed.
     public var updatedAt: [String: String]?
     /// For `known`: the ids among `present` and `former` that were deleted or erased here.
@@ -72,8 +74,9 @@ extension StoreReader {
             matches.isInRequest = try !requestIDs(storing: id).isEmpty
             if let fleet, matches.present.isEmpty { matches.isInOutcome = try database.hasOutcome(quoting: id, fleet) }
         }
-        if let idempotencyKey {
-            matches.hasOutcome = try keptOutcome(key: idempotencyKey, of: caller)?.foundNothing == false
+        if let idempotencyKey, let kept = try keptOutcome(key: idempotencyKey, of: caller), !kept.outcome.foundNothing {
+            matches.hasOutcome = true
+            matches.outcomeEnd = kept.endsAt
         }
         return matches
     }

@@ -186,7 +186,8 @@ extension ApplyContext {
                 try dropOwnText(ofChange: number)
             }
         }
-        try record(.purged, id: id, subject: memory)
+        let isEarlierText = try self.memory(id: id) != nil && meta.has(.purgeMarksEarlierText)
+        try record(.purged, id: id, detail: isEarlierText ? Change.earlierText : nil, subject: memory)
     }
 
     /// Drops the texts of a change that are in the caller's namespaces. A move has its title in one namespace, and its

@@ -61,6 +61,8 @@ struct UndoPlanner {
         if change.origin == Change.cascade { return context.meta.has(.historyFixes) }
         if try step(for: change.id)?.action == .delete { return true }
         guard change.kind != .aliased, let target = change.other else { return false }
+        let key = LinkKey(sourceID: change.id, targetID: target, relation: change.detail ?? "")
+        if case .revert = try step(for: change.id)?.action, try context.isMadeByWrite(key) { return true }
         return try step(for: target)?.action == .delete
     }
 

@@ -36,6 +36,15 @@ extension Memory {
         return kept["stated_at"]?.stringValue ?? updated
     }
 
+    /// Returns the date of a stored time in a time zone. Midnight in UTC stays, because it stands for a date alone.
+    public static func date(of time: String, utcOffsetMinutes: Int) -> String {
+        guard let nanoseconds = Timestamp.parse(time), nanoseconds % (86_400 * 1_000_000_000) != 0 else {
+            return String(time.prefix(10))
+        }
+        let local = Timestamp.adding(seconds: Int64(utcOffsetMinutes % (24 * 60)) * 60, to: nanoseconds)
+        return String(Timestamp.text(nanoseconds: local).prefix(10))
+    }
+
     /// The metadata member that keeps a date across an update. It counts while `at` equals `updated_at`.
     private static let dateKey = "mneme_stated"
 

@@ -98,7 +98,7 @@ extension ApplyContext {
     func evaluate(
         _ update: UpdateCommand, of memory: Memory
     ) throws(StoreError) -> (decision: PolicyDecision, namespace: String) {
-        var all = try evaluate(changing: memory)
+        var all = try evaluate(changing: memory).and(evaluate(successionBy: update, of: memory))
         let clearsExpiry = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
         if clearsExpiry || (update.tier == .long && memory.tier != .long) {
             all = try all.and(evaluate(effect: .promote, on: memory, by: callerName))

@@ -84,5 +84,5 @@ extension ApplyContext {
 }
 
 extension Memory {
-    func expiresAfter(_ end: String) -> Bool { expiresAt.map { Timestamp.isLater($0, than: end) } ?? true }
+    public func expiresAfter(_ end: String) -> Bool { expiresAt.map { Timestamp.isLater($0, than: end) } ?? true }
 }

@@ -103,6 +103,11 @@ extension ApplyContext {
     /// also checked as a promotion or deletion.
     func evaluate(_ store: StoreCommand, in namespace: String, by agent: String) throws(StoreError) -> PolicyDecision {
         var all = try evaluate(storing: store.title, in: namespace, by: agent, at: store.at)
+        if hasPolicies, let held = try titleHolder(namespace, store.title, at: store.at),
+            let replaced = try replaced(byRewriting: held, at: store.at)
+        {
+            all = try all.and(evaluate(editing: replaced.memory, by: agent))
+        }
         guard needsAuthorization, store.tier == .long || options.hasExplicitExpiry(of: store.id),
             !MessageRow.isInbox(namespace),
             let held = try titleHolder(namespace, store.title, at: store.at)

@@ -7,10 +7,10 @@ extension NamespacePath {
 }
 
 extension StoreReader {
-    /// Returns the id of the current memory, if this one is superseded.
-    public func successor(of memory: Memory, now: String) throws(StoreError) -> String? {
+    /// Returns the ids of the memories that supersede this one in turn. The last is the current one.
+    public func successors(of memory: Memory, now: String) throws(StoreError) -> [String] {
         var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
-        return try chains.chain(after: memory).last?.id
+        return try chains.chain(after: memory).map(\.id)
     }
 
     /// Returns up to `limit` important and new memories of each namespace that a project sees. Unlike a list, it leaves
@@ -28,22 +28,29 @@ extension StoreReader {
 
     /// Returns a range of the current memories that a project sees, in the order of `list`.
     public func current(
-        inProject project: String, _ range: Range<Int>, filter: ValueFilter? = nil, now: String
+        inProject project: String, _ range: Range<Int>, filter: ValueFilter? = nil, isNewestFirst: Bool = false,
+        now: String
     ) throws(StoreError) -> [Memory] {
         var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
         var found: [(row: Int64, position: ListPosition)] = []
         for namespace in NamespacePath.visible(fromProject: project) {
             var query = ListQuery(namespace: namespace, limit: range.count)
             query.filter = filter
+            if isNewestFirst { query.order = .updated }
             let wanted = found.count + range.upperBound
             while found.count < wanted {
                 let rows = try rowNumbers(query, now: now)
                 if rows.isEmpty { break }
                 for row in rows {
                     let memory = try memory(row: row)
-                    let position = ListPosition(priority: memory.priority, updatedAt: memory.updatedAt, id: memory.id)
-                    if try chains.chain(after: memory).isEmpty { found.append((row, position)) }
-                    query.after = position
+                    let position = ListPosition(
+                        priority: isNewestFirst ? 0 : memory.priority, updatedAt: memory.updatedAt, id: memory.id)
+                    if !memory.isPlaceholder, try chains.chain(after: memory).isEmpty { found.append((row, position)) }
+                    if isNewestFirst {
+                        query.afterTime = TimePosition(time: memory.updatedAt, id: memory.id)
+                    } else {
+                        query.after = position
+                    }
                 }
             }
         }

@@ -21,10 +21,12 @@ struct SuccessorChains {
     private var liveBehindArchived: Query?
     /// The sources that are archived or expired.
     private var absent: Query?
+    private let looksPastOlderLinks: Bool
     /// The direct successors that were looked up, by id. Several hits of a recall are often in one chain.
     private var known: [String: Successor?] = [:]
 
     init(_ database: Database, visibility: VisibilityScope, now: String) throws(StoreError) {
+        looksPastOlderLinks = database.has(.newestLinkWinsThroughArchive)
         var parts = QueryParts()
         parts.require("links.relation = ?", .text(Self.relation))
         // A link that is valid from its creation counts at once, even if this node's clock is behind its author's.
@@ -96,16 +98,22 @@ struct SuccessorChains {
     private mutating func successor(of id: String, in namespace: String) throws(StoreError) -> Successor? {
         if let found = known[id] { return found }
         var found: Successor?
+        // A live successor, which counts unless a newer link leads to another.
+        var fallback: Successor?
         var (targets, position) = ([id], 0)
         while found == nil, position < targets.count {
             let target = targets[position]
-            found = try sources(live, of: target, in: namespace).first
-            if found == nil, position > 0 { found = try sources(liveBehindArchived, of: target, in: namespace).first }
-            for source in found == nil ? try sources(absent, of: target, in: namespace) : [] {
-                if targets.count < Self.lengthMax, !targets.contains(source.id) { targets.append(source.id) }
+            var next = try sources(live, of: target, in: namespace).first
+            if next == nil, position > 0 { next = try sources(liveBehindArchived, of: target, in: namespace).first }
+            let passed = try (next == nil || looksPastOlderLinks ? sources(absent, of: target, in: namespace) : [])
+                .filter { $0.linkedAt > next?.linkedAt ?? "" || next == nil }
+            if passed.isEmpty { found = next } else { fallback = next ?? fallback }
+            for source in passed where targets.count < Self.lengthMax && !targets.contains(source.id) {
+                targets.append(source.id)
             }
             position += 1
         }
+        found = found ?? fallback
         known.updateValue(found, forKey: id)
         return found
     }

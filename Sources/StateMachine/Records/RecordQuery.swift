@@ -65,6 +65,8 @@ public struct RecordPage<Item: Sendable>: Sendable {
     public var ranking: RankingReport?
     /// Set instead of any results if the read's vector does not fit a selected space.
     public var mismatch: DimensionMismatch?
+    /// Set if the read's cursor is from before a move, so that the results may be incomplete.
+    public var isCursorOutdated: Bool?
 }
 
 extension RecordPage: Codable where Item: Codable {}

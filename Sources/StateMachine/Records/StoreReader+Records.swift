@@ -61,6 +61,9 @@ extension StoreReader {
         } else {
             try visitCandidates(query, at: now, offer)
         }
+        if try isCursorOutdated(query, isPageEmpty: page.items.isEmpty && !hasMore, at: now) {
+            page.isCursorOutdated = true
+        }
         if hasMore { page.cursor = query.continuation(after: page.items) }
         return page
     }

@@ -16,6 +16,7 @@ enum SchemaStep: Int64, CaseIterable {
     case externalVectors = 18
     case fleet = 20
     case historyFixes = 22
+    case facts = 24
 
     /// The feature level, the tables that it adds, and the statements that create them.
     var definition: (level: UInt16, tables: [Table], statements: [String]) {
@@ -32,6 +33,7 @@ enum SchemaStep: Int64, CaseIterable {
         case .externalVectors: (FeatureLevel.externalVectors, Table.ofLevel11, Table.level11Definitions)
         case .fleet: (FeatureLevel.fleet, Table.ofLevel12, Table.level12Definitions)
         case .historyFixes: (FeatureLevel.historyFixes, Table.ofLevel13, Table.level13Definitions)
+        case .facts: (FeatureLevel.facts, [], [])
         }
     }
 }

@@ -46,6 +46,15 @@ import Testing
         }
     }
 
+    @Test func `a watch ends with 410 if a move has removed the keys of its records`() async throws {
+        let start = try await position()
+        let put = "{'steps':[{'op':'put','space':['a'],'key':'k','value':1}]}"
+        await fleet.node("s1").expect(200, "POST /api/v2/write", put, by: nil)
+        try await fleet.move("a", to: "s3")
+        let response = await fleet["s1"].send("GET", "/api/v2/watch?after=\(start)")
+        if response.status != 410 { #expect(try await WatchTests.Reader(response).failure()["status"] == 410) }
+    }
+
     @Test(arguments: ["a/**", "**"])
     func `a watch follows a subtree through its moves, live and afterwards`(pattern: String) async throws {
         let live = try await watch("namespace=\(pattern)")

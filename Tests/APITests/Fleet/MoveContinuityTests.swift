@@ -110,7 +110,7 @@ import Testing
     }
 
     @Test(arguments: [("eu", false), ("drafts", false), ("eu", true)])
-    func `a text goes back in its present namespace`(moved: String, isDeleted: Bool) async throws {
+    func `undo skips a text whose namespace is on another shard`(moved: String, isDeleted: Bool) async throws {
         let id = try await node.store("a", in: "drafts")
         let bot = [("X-Agent-Id", "bot")]
         let path = "/api/v1/memories/\(id)"
@@ -119,11 +119,7 @@ import Testing
         try await fleet.move(moved, to: "s2")
         let plan = try await node.expect(200, "GET /api/v2/undo?agent_id=bot&since=2000-01-01T00:00:00Z&namespace=eu")
         let step = try #require(plan["steps"]?.arrayValue?.first)
-        let body = "{'version':\(try #require(step["version"]).text)}"
-        let answer = try await node.expect(200, "POST /api/v2/memories/\(id)/revert", body)
-        #expect(answer["warning"] != nil && answer["warning"] == step["warning"])
-        let memory = try await node.expect(200, "GET \(path)")["memory"]
-        #expect(memory?["content"] == "lantern a" && memory?["namespace"] == "eu")
+        #expect(step["reason"] == "its earlier namespace is moving, or on another shard")
     }
 
     @Test(arguments: ["eu", "drafts"], ["eu", "drafts"])

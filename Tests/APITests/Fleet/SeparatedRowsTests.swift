@@ -23,6 +23,28 @@ import Testing
         try await node.expect(201, "POST agents", "{'agent_id':'ann','agent_type':'human'}")
     }
 
+    @Test func `a cursor by descending version is refused only after its own records have moved`() async throws {
+        let steps = (1...3).map { "{'op':'put','space':['org','eu'],'key':'\($0)','value':1}" }
+        try await node.expect(200, "POST /api/v2/write", "{'steps':[\(steps.joined(separator: ","))]}")
+        let read = "{'reads':[{'space':['org','eu'],'order':'version','descending':true,'limit':1"
+        let page = try await node.expect(200, "POST /api/v2/read", read + "}]}")["results"]?.arrayValue?.first
+        let next = read + ",'cursor':\(page?["cursor"]?.text ?? "")}]}"
+        try await fleet.move("home", to: "s2")
+        try await node.expect(200, "POST /api/v2/read", next)
+        try await fleet.move("org/eu", to: "s2")
+        #expect(try await node.expect(400, "POST /api/v2/read", next).text.contains("before a move"))
+    }
+
+    @Test func `a revert does not publish a text whose namespace is on another shard`() async throws {
+        let id = try await node.store("salary")
+        try await node.expect(200, "PUT memories/\(id)", "{'content':'public','namespace':'home'}")
+        let versions = try await node.expect(200, "GET /api/v2/memories/\(id)/history")["versions"]?.arrayValue
+        try await fleet.move("org/eu", to: "s2")
+        let first = try #require(versions?.last?["version"]?.text)
+        #expect(await node.call("POST /api/v2/memories/\(id)/revert", "{'version':\(first)}").text.contains("shards"))
+        #expect(try await node.expect(200, "GET memories/\(id)")["content"] == "public")
+    }
+
     @Test func `every shard shows the standard of a subtree`() async throws {
         try await node.expect(201, "POST namespaces", "{'namespace':'org/**','governance':{'write':'approve'}}")
         let found = try await node.expect(200, "GET namespaces?namespace=org/eu")

@@ -27,6 +27,8 @@ enum LifecycleCommands {
         ])
         let store = try await call.store()
         if call.flag("dry-run") { try await requireDryRuns(store) }
+        let namesNamespaces = !call.flag("namespace") && !call.flag("dry-run") && !call.host.isCalledAsAIMemory
+        let reach = namesNamespaces ? try await namespaces(matching: conditions, in: store) : []
         // One namespace has one owner.
         let results =
             call.flag("namespace")
@@ -39,6 +41,18 @@ enum LifecycleCommands {
         if call.flag("dry-run") { return report(dryRuns: results, call) { "would forget \($0) memories" } }
         let count = sum(results, of: "deleted").integer("deleted")
         call.report(["deleted": .count(count)], or: "forgot \(count) memories")
+        if !reach.isEmpty { Console.error("note: they were in \(reach.joined(separator: ", "))") }
+    }
+
+    /// Returns the namespaces that a forget would reach, if the server can tell.
+    private static func namespaces(matching conditions: JSONValue, in store: StoreClient) async throws -> [String] {
+        guard try await hasDryRuns(store) else { return [] }
+        let trials = try await store.onEachShard {
+            try await $0.send("POST", "/api/v1/forget", conditions.adding("dry_run", true))
+        }
+        let named = trials.flatMap { $0.rows("memories") }.map { $0.string("namespace") }
+        let isCut = !named.isEmpty && named.count < sum(trials, of: "would_delete").integer("would_delete")
+        return Set(named).sorted() + (isCut ? ["and possibly others"] : [])
     }
 
     /// Tries a removal on all shards of a fleet before it changes any, so that one denial stops the whole request.
@@ -69,8 +83,12 @@ enum LifecycleCommands {
 
     /// v0.6.3 and the first release ignore `dry_run` and would remove the memories, so it is first tried on none.
     /// They ignore the namespace of a purge too.
+    private static func hasDryRuns(_ store: StoreClient) async throws -> Bool {
+        try await store.send("POST", "/api/v1/archive", ["dry_run": true, "ids": []])["dry_run"] == true
+    }
+
     private static func requireDryRuns(_ store: StoreClient) async throws {
-        guard try await store.send("POST", "/api/v1/archive", ["dry_run": true, "ids": []])["dry_run"] == true else {
+        guard try await hasDryRuns(store) else {
             throw ToolError("this server is too old for --dry-run or a purge by namespace; nothing was done")
         }
     }

@@ -168,7 +168,7 @@ enum MemoryCommands {
         let winnerID = try await call.memoryID(call.text("winner-id"), in: store)
         let loserID = try await call.memoryID(call.text("loser-id"), in: store)
         try await store.send("POST", "/api/v1/links", edge(winnerID, "supersedes", loserID))
-        try await store.update(loserID, ["confidence": 0.1, "priority": 1])
+        let loser = try await store.update(loserID, ["confidence": 0.1, "priority": 1])
         // Count one access of the winner. Only a recall does that, so send one whose filters match only the winner.
         let winner = try await store.memory(winnerID)
         let request = JSONValue.present([
@@ -176,6 +176,13 @@ enum MemoryCommands {
             "namespace": winner["namespace"], "since": winner["created_at"], "until": winner["created_at"],
         ])
         try await store.send("POST", "/api/v1/recall", request)
+        if let end = winner["expires_at"]?.stringValue, loser["expires_at"]?.stringValue.map({ $0 > end }) ?? true,
+            !(call.wantsJSON && call.host.isCalledAsAIMemory)
+        {
+            Console.error(
+                "warning: the winner expires at \(end), and the loser is then current again; to keep the winner, run: "
+                    + "\(call.host.isCalledAsAIMemory ? "ai-memory" : "mneme") promote \(winnerID.shellWord)")
+        }
         let text = MemoryText.current
         call.report(
             ["loser": .string(loserID), "resolved": true, "winner": .string(winnerID)],

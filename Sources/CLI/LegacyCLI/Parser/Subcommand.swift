@@ -122,7 +122,7 @@ package struct Parameter: Sendable {
 
 extension Parameter {
     static let id = argument("id", help: "Id of the memory, or a unique prefix")
-    static let namespace = option("namespace", "n", help: "Only this namespace")
+    static let namespace = option("namespace", "n", help: "Only this namespace; by default all")
     static let ownNamespace = option(
         "namespace", "n", help: "Namespace; by default the name of the git repository, else of the directory")
     static let tier = option("tier", "t", help: "Only this tier: short, mid or long")

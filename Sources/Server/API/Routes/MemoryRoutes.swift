@@ -24,7 +24,8 @@ enum MemoryRoutes {
         Route(
             "GET", "/api/v1/memories/{id}", .read, show, id: "getMemory", tag: .memories,
             summary: "Read a memory and its links, by its id or a unique prefix",
-            responses: [200: Shape.memory.adding(["memory": .memory, "links": .list(.link)]).named("MemoryWithLinks")],
+            query: ["successors?": .flag.described("Add the memories that supersede this one.")],
+            responses: [200: Shapes.memoryWithLinks],
             traits: [.versioned]),
         Route(
             "PUT", "/api/v1/memories/{id}", .write, update, id: "updateMemory", tag: .memories,
@@ -109,6 +110,9 @@ enum MemoryRoutes {
     private static func show(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.memory(id: call.parameter, call.caller)
         let (memory, links) = found.value
+        let wantsSuccessors = try call.query.bool("successors") == true
+        let successors =
+            wantsSuccessors ? try await call.operations.successors(of: memory, call.caller.afterBarrier) : nil
         // The memory's fields are repeated at the top level, next to `memory` and `links`, because v0.6.3 SDKs read
         // them there.
         return try await call.response(weightBytes: 2 * memory.estimatedBytes + links.estimatedBytes, at: found.stamp) {
@@ -120,6 +124,9 @@ enum MemoryRoutes {
                 writer.endArray()
                 writer.key("memory")
                 writer.memory(memory)
+                guard let successors else { return }
+                writer.key("successors")
+                writer.value(.strings(successors))
             }
         }.tagged(version: memory.version)
     }
@@ -231,6 +238,11 @@ enum MemoryRoutes {
 }
 
 private enum Shapes {
+    static let memoryWithLinks = Shape.memory.adding([
+        "memory": .memory, "links": .list(.link),
+        "successors?": Shape.texts.described("Their ids in turn. The last is the current memory."),
+    ]).named("MemoryWithLinks")
+
     static let conflict: Shape = ["error": .text, "current?": .memory, "lease?": .text]
 
     static let change = Shape.object([

@@ -20,14 +20,21 @@ enum WatchRoutes {
         let pattern = try call.query.text("namespace").flatMap { $0.isEmpty ? nil : $0 }
         let after = positions.compactMap { $0 }.first { !$0.isEmpty }
         let isStopping: @Sendable () -> Bool = { [client = call.request.client] in client?.isEnding == true }
+        // `EventSource` dispatches only events with a data field, but programs that read the lines themselves parse
+        // every such field as JSON.
+        let progressData = call.request.headers["accept"]?.contains("text/event-stream") == true ? "data:\n" : ""
+        let event: Watch.Encoder = { position, change in
+            guard let change else { return Array("event: progress\nid: \(position)\n\(progressData)\n".utf8) }
+            return Array("id: \(position)\ndata: ".utf8) + document(change).encoded() + [0x0a, 0x0a]
+        }
         if call.operations.isInFleet {
             let watch = try await FleetWatch(call.operations, pattern, after: after, call.caller)
-            return await stream(from: watch.start) { body in
+            return await stream(startingWith: event(watch.start, nil)) { body in
                 while !Task.isCancelled { try await body.write(watch.next(isStopping: isStopping, encode: event)) }
             }
         }
         let opened = try await call.operations.watch(pattern, after: after, call.caller)
-        return stream(from: opened.position.description) { body in
+        return stream(startingWith: event(opened.position.description, nil)) { body in
             var watch = opened
             while !Task.isCancelled { try await body.write(watch.next(isStopping: isStopping, encode: event)) }
         }
@@ -35,9 +42,9 @@ enum WatchRoutes {
 
     /// Returns a stream that begins with a position, and ends with an event for the error that `send` throws.
     private static func stream(
-        from position: String, _ send: @escaping @Sendable (BodyWriter) async throws -> Void
+        startingWith first: [UInt8], _ send: @escaping @Sendable (BodyWriter) async throws -> Void
     ) -> APIResponse {
-        var response = APIResponse.eventStream(startingWith: event(position, nil))
+        var response = APIResponse.eventStream(startingWith: first)
         response.stream = { body in
             do { try await send(body) } catch let error as OperationError {
                 let failure = APIResponse(error)
@@ -46,13 +53,6 @@ enum WatchRoutes {
             }
         }
         return response
-    }
-
-    @Sendable private static func event(_ position: String, _ change: Change?) -> [UInt8] {
-        // `EventSource` dispatches only events with a data field. It is empty and has no space after its colon, because
-        // released clients take anything else for a change.
-        guard let change else { return Array("event: progress\nid: \(position)\ndata:\n\n".utf8) }
-        return Array("id: \(position)\ndata: ".utf8) + document(change).encoded() + [0x0a, 0x0a]
     }
 
     private static func document(_ change: Change) -> JSONValue {
@@ -89,6 +89,7 @@ private enum Shapes {
         """
         Server-sent events. Each change has its position as `id`, and as `data` a JSON object with `kind`, `id`, \
         `namespace`, `title`, `agent_id`, `version` and `at`, and for a record `space` and `key`. An event named \
-        `progress` has a position and empty data. An event named `error` ends the stream.
+        `progress` has a position, and empty data if the request accepts `text/event-stream`. \
+        An event named `error` ends the stream.
         """)
 }

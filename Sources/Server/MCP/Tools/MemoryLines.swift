@@ -18,10 +18,10 @@ struct MemoryLines {
 
     /// Takes memories in order while they fit. A long text gets at most half of the remaining budget.
     /// - Parameter project: Memories from other namespaces are marked.
-    init(_ hits: [RecallHit], project: String, budgetTokens: Int) {
+    init(_ hits: [RecallHit], project: String, budgetTokens: Int, _ call: ToolCall) {
         var remaining = budgetTokens * Self.bytesPerToken - Self.footerBytes
         for hit in hits {
-            let heading = Self.heading(hit.memory, project: project) + " "
+            let heading = Self.heading(hit.memory, project: project, call) + " "
             let marks = Self.marks(of: hit)
             let space = remaining - Self.headingWeight * heading.utf8.count - marks.utf8.count
             let share = lines.count == hits.count - 1 ? space : min(space, max(space / 2, Self.shortBytesMax))
@@ -37,9 +37,9 @@ struct MemoryLines {
     }
 
     /// Returns the id and the date of a memory, and its namespace unless that is `project`.
-    static func heading(_ memory: Memory, project: String?) -> String {
+    static func heading(_ memory: Memory, project: String?, _ call: ToolCall) -> String {
         let place = memory.namespace == project ? "" : " (\(memory.namespace))"
-        return "\(shortID(memory.id)) \(memory.statedAt.prefix(10))\(place)".escapedLine
+        return "\(shortID(memory.id)) \(call.localDate(of: memory.statedAt))\(place)".escapedLine
     }
 
     private static func marks(of hit: RecallHit) -> String {

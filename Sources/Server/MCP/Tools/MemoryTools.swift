@@ -115,20 +115,16 @@ enum MemoryTools {
         [.id, .text("to_namespace", "Copy it there; the tier is kept."), .claimant]
     ) { call in
         let (given, target) = (try call.requiredName("id"), call.name("to_namespace"))
-        let source = target == nil ? nil : try await call.find(given)
-        let isRetry = target == nil ? false : try await call.operations.isRetry(call.claimant.afterBarrier)
-        if target != nil, source == nil, !isRetry { throw CallFailure.memoryNotFound }
+        let source = target == nil ? nil : try await call.operations.liveTarget(given, call.claimant)
         switch try await call.operations.promote(id: given, toNamespace: target, call.claimant).value {
         case .waitsForApproval(let id, let memoryID): return pendingJSON(.promote, id, memoryID)
         case .done(let promoted):
             guard let target else {
                 return ["id": .string(promoted), "mode": "tier", "promoted": true, "tier": "long"]
             }
-            // The prefix of a retry may match a newer memory, which has no link from the copy.
-            var id = given
-            if let source, !isRetry || source.links.contains(where: { $0.sourceID == promoted }) {
-                id = source.memory.id
-            }
+            // In a retry, only the link from the copy tells which memory a prefix named.
+            let links = source?.subject == nil ? try await call.find(promoted)?.links : nil
+            let id = source?.subject?.id ?? links?.map(\.targetID).first { $0.hasPrefix(given) } ?? given
             return [
                 "clone_id": .string(promoted), "mode": "vertical", "promoted": true, "source_id": .string(id),
                 "to_namespace": .string(target),

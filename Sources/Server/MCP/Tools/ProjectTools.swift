@@ -40,7 +40,7 @@ enum ProjectTools {
         let project = try namespace(of: call)
         let (text, pins) = (try call.requiredText("text"), call.flag("pin"))
         if call.name("replaces")?.isEmpty == false {
-            return try await replace(memoryID(of: call, "replaces"), in: project, pins: pins, call)
+            return try await replace(call.requiredName("replaces"), in: project, pins: pins, call)
         }
         switch try await call.operations.remember(text, in: project, source: "claude", pins: pins, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
@@ -58,7 +58,7 @@ enum ProjectTools {
             let advice =
                 "Related memories. If one is now outdated, call remember with the same text and replaces: its id."
             let warnings = [isSeen ? nil : warning, memory.warning].compactMap { $0 }
-            return joined([answer] + warnings + lines(advice, related, in: project), nil)
+            return joined([answer] + warnings + lines(advice, related, in: project, call), nil)
         }
     }
 
@@ -83,18 +83,21 @@ enum ProjectTools {
         let languageHint = call.operations.languageHint(for: query)
         if call.flag(hookArgument.name) {
             let hits = try await PromptRecall.hits(for: query, limit: limit, call)
-            let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
+            let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call), call).lines
+            call.operations.countAccess(of: Array(hits.prefix(lines.count)), by: query, call.caller)
             return joined(lines.isEmpty ? [nothingRelevant] : lines, languageHint)
         }
         let found = try await call.operations.recall(
-            query, touches: true, reranks: call.arguments["rerank"]?.boolValue, call.caller
+            query, touches: false, reranks: call.arguments["rerank"]?.boolValue, call.caller
         ).value
-        let current = found.hits.filter { $0.supersededBy == nil }
+        let current = found.hits.filter(\.isCurrentFact)
         // A caller with a threshold of its own gets nothing else.
         let chosen = minScore == nil ? try await ProjectRecall(current, of: query, in: project, call) : nil
         let (hits, advice) = (Array((chosen?.hits ?? current).prefix(limit)), chosen?.advice ?? [])
-        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
+        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call), call).lines
         if lines.isEmpty { return joined([nothingRelevant] + advice, call.operations.hint(for: query, found)) }
+        let shown = Set(hits.prefix(lines.count).map(\.memory.id))
+        call.operations.countAccess(of: current.filter { shown.contains($0.memory.id) }, by: query, call.caller)
         let missing = hits.count - lines.count
         return joined(lines + advice, missing > 0 ? "\(missing) more; raise budget_tokens." : languageHint)
     }
@@ -115,16 +118,19 @@ enum ProjectTools {
                 inProject: project, offset: offset, limit: limit + 1, filter: call.filter(), call.caller
             ).value
         let hits = found.prefix(limit).map { RecallHit(memory: $0, score: 0) }
-        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
+        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call), call).lines
         if lines.isEmpty { return .string(nothingListed) }
         let more = isStart ? "There are more; call recall or list." : "More with offset \(offset + lines.count)."
         return joined(lines, lines.count < found.count ? more : nil)
     }
 
     private static let get = Tool("get", .reads, "Read the whole text of one memory.", [idArgument]) { call in
-        let memory = try await call.operations.memory(id: memoryID(of: call), call.caller).value.memory
-        var heading = MemoryLines.heading(memory, project: nil)
-        if let expiry = memory.expiresAt { heading += ", expires \(expiry.prefix(10))" }
+        let id = try call.requiredName("id")
+        let found = try await call.find(id)?.memory
+        try refuseShortPrefix(id, of: found?.id)
+        guard let memory = found else { throw CallFailure.memoryNotFound }
+        var heading = MemoryLines.heading(memory, project: nil, call)
+        if let expiry = memory.expiresAt { heading += ", expires \(call.localDate(of: expiry))" }
         if let current = try await call.operations.successor(of: memory, call.caller.afterBarrier) {
             heading += ", outdated: corrected by \(MemoryLines.shortID(current))"
         }
@@ -135,7 +141,7 @@ enum ProjectTools {
         "correct", .adds, "Replace a wrong or outdated memory. Recall then returns the new text; the old one is kept.",
         [idArgument, .text("text", "The complete new statement.").required]
     ) { call in
-        try await replace(memoryID(of: call), call)
+        try await replace(call.requiredName("id"), call)
     }
 
     /// - Parameter namespace: Where the new text must go, so that one project's fact does not become a global one.
@@ -145,7 +151,7 @@ enum ProjectTools {
         var correction = CorrectionInput(content: MemoryOperations.withoutBlankEnds(try call.requiredText("text")))
         (correction.tier, correction.source) = (.long, "claude")
         if pins { correction.priority = RememberCommand.pinnedPriority }
-        if let old = try await call.find(id)?.memory {
+        if let old = try await target(id, call).subject {
             if let own = call.project, sharedParent(of: own) == old.namespace, namespace != old.namespace {
                 throw CallFailure(
                     "\(id) is shared with another project, which would see the new text; remember the new fact "
@@ -173,7 +179,8 @@ enum ProjectTools {
             let answer = "Corrected as \(MemoryLines.shortID(done.memory.id)) in \(done.memory.namespace)."
             let advice = "These resemble the old text and are still current. If one is outdated too, correct it alike."
             return joined(
-                [answer] + lines(advice, done.copies, in: done.memory.namespace), done.warning.map { "Warning: " + $0 })
+                [answer] + lines(advice, done.copies, in: done.memory.namespace, call),
+                done.warning.map { "Warning: " + $0 })
         }
     }
 
@@ -189,20 +196,21 @@ enum ProjectTools {
     }
 
     /// Returns the lines of the memories after a heading, or none if there are no memories.
-    private static func lines(_ heading: String, _ memories: [Memory], in project: String) -> [String] {
+    private static func lines(_ heading: String, _ memories: [Memory], in project: String, _ call: ToolCall) -> [String]
+    {
         let hits = memories.map { RecallHit(memory: $0, score: 0) }
-        return hits.isEmpty ? [] : [heading] + MemoryLines(hits, project: project, budgetTokens: relatedBudget).lines
+        return hits.isEmpty
+            ? [] : [heading] + MemoryLines(hits, project: project, budgetTokens: relatedBudget, call).lines
     }
 
     private static let forget = Tool(
         "forget", .replaces, "Remove one memory. The user can undo this.", [idArgument]
     ) { call in
-        let id = try await memoryID(of: call)
-        let found = try await call.find(id)
-        let corrected = try await correctedMemories(by: found, call)
-        let target = try await call.operations.isRetryInFleet(call.caller.afterBarrier) ? id : found?.memory.id ?? id
+        let id = try call.requiredName("id")
+        let target = try await target(id, call)
+        let corrected = try await correctedMemories(by: target.subject, call)
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
-        switch try await call.operations.forget(id: target, call.caller).value {
+        switch try await call.operations.forget(target, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
         }
@@ -217,9 +225,9 @@ enum ProjectTools {
 
     /// Returns the memories that a memory supersedes directly.
     private static func correctedMemories(
-        by correction: (memory: Memory, links: [Link])?, _ call: ToolCall
+        by correction: Memory?, _ call: ToolCall
     ) async throws -> [Memory] {
-        guard let (memory, links) = correction else { return [] }
+        guard let correction, let (memory, links) = try await call.find(correction.id) else { return [] }
         var found: [Memory] = []
         for link in links.filter({ $0.sourceID == memory.id && $0.relation == "supersedes" }).prefix(limitMax) {
             if let old = try await call.find(link.targetID) { found.append(old.memory) }
@@ -229,15 +237,20 @@ enum ProjectTools {
 
     /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an
     /// arbitrary memory.
-    private static func memoryID(of call: ToolCall, _ argument: String = "id") async throws -> String {
-        let id = try call.requiredName(argument)
-        if id.count >= MemoryLines.shortIDLength { return id }
-        let found = try await call.find(id)
-        if found == nil, try await call.operations.isRetry(call.caller) { return id }
-        guard found?.memory.id == id else {
+    private static func refuseShortPrefix(_ id: String, of match: String?) throws(CallFailure) {
+        guard id.count >= MemoryLines.shortIDLength || match == id else {
             throw CallFailure("memory not found; give the whole id that recall or list shows")
         }
-        return id
+    }
+
+    private static func target(_ id: String, _ call: ToolCall) async throws -> WriteTarget {
+        let target: WriteTarget
+        do { target = try await call.operations.liveTarget(id, call.caller) } catch {
+            if error.cause == .memoryNotFound { try refuseShortPrefix(id, of: nil) }
+            throw error
+        }
+        try refuseShortPrefix(id, of: target.match?.id ?? id)
+        return target
     }
 
     private static func namespace(of call: ToolCall) throws(CallFailure) -> String {

@@ -40,8 +40,8 @@ enum PromptRecall {
         var query = prompt
         (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
         query.limit = 2 * limit
-        let found = try await call.operations.recall(query, touches: true, reranks: false, call.caller).value
-        let hits = Array(found.hits.filter { $0.supersededBy == nil }.prefix(limit))
+        let found = try await call.operations.recall(query, touches: false, reranks: false, call.caller).value
+        let hits = Array(found.hits.filter(\.isCurrentFact).prefix(limit))
         return try await hits + others.filter { other in !hits.contains { $0.memory.id == other.memory.id } }
     }
 }

@@ -1,12 +1,15 @@
 import Operations
 
 /// Orders the memories for the start of a conversation, so that new facts do not displace standing preferences.
+///
+/// Recalls change priorities and `updated_at`. Pins and rules are therefore chosen by their text and `created_at`.
 enum StartMemories {
-    /// The memories that are considered, of the project and also of `global`.
+    /// The memories that are considered by priority, and by age, of the project and also of `global`.
     private static let candidatesMax = 200
+    private static let newestMax = 500
     private static let globalShare = 12
     private static let newestShare = 3
-    private static let ruleShare = 4
+    private static let ruleShare = 8
     /// A longer text is a note, which gets no reserved place.
     private static let shortBytesMax = 400
     /// English words that mark a preference or a rule anywhere in a text, and at its start.
@@ -17,17 +20,25 @@ enum StartMemories {
         "ask", "avoid", "do", "don", "no", "use", "write", "keep", "answer", "reply", "when", "before", "please", "i",
     ]
 
-    /// Returns pinned memories, then a share each of global ones, the project's first ones and its rules, then the rest.
+    /// Returns pinned memories, a share each of global ones, the project's newest and its rules, and then the rest.
     static func of(_ project: String, _ call: ToolCall) async throws -> [Memory] {
-        func current(in namespace: String) async throws -> [Memory] {
+        func current(in namespace: String, isNewestFirst: Bool) async throws -> [Memory] {
             try await call.operations.current(
-                inProject: namespace, offset: 0, limit: candidatesMax, filter: call.filter(), call.caller
+                inProject: namespace, offset: 0, limit: isNewestFirst ? newestMax : candidatesMax,
+                filter: call.filter(),
+                isNewestFirst: isNewestFirst, call.caller
             ).value
         }
-        let all = try await current(in: project)
-        let global =
-            all.count < candidatesMax ? all.filter { $0.namespace == "global" } : try await current(in: "global")
-        let own = all.filter { $0.namespace != "global" }
+        let all = try await current(in: project, isNewestFirst: false)
+        var candidates = all
+        if all.count == candidatesMax {
+            for namespace in Set([project, "global"]) {
+                candidates += try await current(in: namespace, isNewestFirst: true)
+            }
+        }
+        candidates.sort { ($0.createdAt, $0.id) > ($1.createdAt, $1.id) }
+        let global = candidates.filter { $0.namespace == "global" }
+        let own = candidates.filter { $0.namespace != "global" }
         var (ordered, seen) = ([Memory](), Set<String>())
         func take(_ count: Int, of memories: [Memory]) {
             let end = ordered.count + count
@@ -38,8 +49,11 @@ enum StartMemories {
         take(candidatesMax, of: (global + own).filter { $0.priority >= RememberCommand.pinnedPriority })
         take(globalShare, of: global.filter(isRule) + global.filter { $0.content.utf8.count <= shortBytesMax })
         take(newestShare, of: own)
+        // The last write may have given an old memory a new text.
+        take(1, of: own.filter { $0.namespace == project }.max { $0.version < $1.version }.map { [$0] } ?? [])
         take(ruleShare, of: own.filter(isRule))
-        take(candidatesMax, of: all)
+        take(candidatesMax, of: all.filter { !isRule($0) })
+        take(candidatesMax, of: candidates)
         return ordered
     }
 

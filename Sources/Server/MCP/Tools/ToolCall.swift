@@ -54,15 +54,15 @@ struct ToolCall: Sendable {
         do { return try ValueFilter(value) } catch { throw CallFailure(error.message) }
     }
 
-    /// Looks up the memory that a write names. Returns nil if it is missing, or if the prefix of a retry has become
-    /// ambiguous, because a retry must still get its first outcome.
+    /// Returns nil if the memory is missing.
     func find(_ id: String) async throws(OperationError) -> (memory: Memory, links: [Link])? {
         do { return try await operations.memory(id: id, claimant).value } catch {
             if error.cause == .memoryNotFound { return nil }
-            if case .invalid = error.reason, try await operations.isRetry(claimant) { return nil }
             throw error
         }
     }
+
+    func localDate(of time: String) -> String { Memory.date(of: time, utcOffsetMinutes: utcOffsetMinutes) }
 
     /// Returns the tag filter of a list or a search.
     func singleTag() throws(CallFailure) -> String? {

@@ -45,10 +45,12 @@ struct ProjectListCall: ShardCall {
     var project: String
     var count: Int
     var filter: ValueFilter?
+    var isNewestFirst: Bool?
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Stamped<[Memory]> {
         try await operations.query("list", caller) { (reader, now) throws(StoreError) in
-            try reader.current(inProject: project, 0..<count, filter: filter, now: now.text)
+            try reader.current(
+                inProject: project, 0..<count, filter: filter, isNewestFirst: isNewestFirst == true, now: now.text)
         }
     }
 }
@@ -204,14 +206,17 @@ extension MemoryOperations {
     }
 
     func gatherCurrent(
-        inProject project: String, _ range: Range<Int>, filter: ValueFilter?, _ caller: Caller
+        inProject project: String, _ range: Range<Int>, filter: ValueFilter?, isNewestFirst: Bool = false,
+        _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Memory]> {
         try Self.checkGathered(offset: range.lowerBound)
-        let call = ProjectListCall(project: project, count: range.upperBound, filter: filter)
+        let call = ProjectListCall(
+            project: project, count: range.upperBound, filter: filter, isNewestFirst: isNewestFirst)
+        let order: ListOrder = isNewestFirst ? .updated : .priority
         let caller = caller.requiring(project, orBelow: false)
         return try await merge(gather(call, within: ShardReach(project: project), caller)) { parts in
             Array(
-                parts.joined().sorted(by: ListOrder.priority.precedes).dropFirst(range.lowerBound).prefix(range.count))
+                parts.joined().sorted(by: order.precedes).dropFirst(range.lowerBound).prefix(range.count))
         }
     }
 

@@ -158,21 +158,6 @@ extension MemoryOperations {
         try survey.requireAllAnswers()
     }
 
-    /// Whether the request's command must leave an id prefix unresolved: its stored outcome may move to another shard
-    /// before apply, and the prefix may match a newer memory.
-    public func isRetryInFleet(_ caller: Caller) async throws(OperationError) -> Bool {
-        isInFleet ? try await isRetry(caller) : false
-    }
-
-    /// Whether this cluster keeps an outcome other than "not found" under the caller's idempotency key. Only apply
-    /// decides whether it has expired or belongs to another request.
-    public func isRetry(_ caller: Caller) async throws(OperationError) -> Bool {
-        guard caller.idempotency != nil else { return false }
-        let found = try await LocateCall.outcomeOnly.run(on: self, as: caller)
-        try requireSameEpoch(caller)
-        return found.hasOutcome
-    }
-
     /// Returns the shard that keeps the outcome of an earlier attempt of the request.
     func shardWithOutcome(of retry: PossibleRetry, _ caller: Caller) async throws(OperationError) -> String? {
         guard !caller.routing.hasKeptOutcome, let map = fleetMap() else { return nil }

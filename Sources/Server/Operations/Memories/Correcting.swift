@@ -17,20 +17,6 @@ public struct CorrectionInput: Sendable {
 
     public init(content: String) { self.content = content }
 
-    /// The caller's own members, so that a filter which found the old memory finds the correction too. The others
-    /// describe the old text or its author, or have an effect of their own.
-    private static func inheritedMetadata(of old: Memory) -> JSONObject {
-        let reserved: Set = [
-            "agent_id", "updated_by", "imported_from_agent_id", "consolidated_from_agents", "derived_from",
-            "derived_title", "message_title", "original_source", "governance", "scope",
-        ]
-        let own = old.metadataObject.members.filter {
-            !reserved.contains($0.key) && !$0.key.hasPrefix("mined_") && !$0.key.hasPrefix("mneme_")
-                && !($0.key == "kind" && $0.value == "entity")
-        }
-        return JSONObject(own.map { ($0.key, $0.value) })
-    }
-
     fileprivate func creation(correcting old: Memory) -> CreateInput {
         var input = CreateInput()
         input.content = content
@@ -39,7 +25,8 @@ public struct CorrectionInput: Sendable {
         input.tags = tags ?? old.tags
         input.priority = priority ?? old.priority
         input.source = source ?? input.source
-        input.metadata = metadata ?? .object(Self.inheritedMetadata(of: old))
+        // A filter that found the old memory must find the correction too.
+        input.metadata = metadata ?? .object(FactDetails(old).metadata)
         input.signature = signature
         if let title = title?.nonBlank { input.title = title } else { DerivedTitle.assign(to: &input) }
         return input
@@ -62,21 +49,15 @@ extension MemoryOperations {
         id: String, _ correction: CorrectionInput, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Correction>> {
         try check(Validation.id(id) ?? Validation.content(correction.content))
-        try caller.authorize(.write)
-        try await requireHolder(of: .memory(id), caller)
-        try await requireLevel(FeatureLevel.history, for: "correct", caller)
-        let found = try await lookup(id, caller)
-        let isRetry = try await isRetry(caller.afterBarrier)
-        let old: Memory
-        do { old = try Self.single(found, id) } catch {
-            guard isRetry else { throw error }
-            return try await firstOutcome(of: correction, caller)
+        let target = try await target(id, looksUp: true, caller) { () throws(OperationError) in
+            try await requireLevel(FeatureLevel.history, for: "correct", caller)
         }
+        guard let old = target.match else { return try await firstOutcome(of: correction, caller) }
         let sent = correction.content
         var correction = correction
         if correction.title == nil, correction.signature == nil {
             correction.content = try await storedSpelling(
-                of: correction.content, in: old.namespace, except: old.id, caller.afterBarrier)
+                of: correction.creation(correcting: old), in: old.namespace, except: old.id, caller.afterBarrier)
         }
         let (input, now) = (correction.creation(correcting: old), try await synchronizedNow())
         try check(input.validationError(at: now))
@@ -94,16 +75,19 @@ extension MemoryOperations {
         if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, DerivedTitle.isTitle(of: old) {
             (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
         }
-        let target = isRetry && isInFleet ? id : old.id
+        if correction.tier == .long, store.expiresAt == nil { commandOptions.explicitExpiryIDs = [store.id] }
         let committed = try await submit(
-            .correct(CorrectCommand(id: target, store: store, caller: agentID)), caller, at: now,
+            .correct(CorrectCommand(id: target.id, store: store, caller: agentID)), caller, at: now,
             commandOptions: commandOptions)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
         // The prefix of a retry may match a newer memory, about which there is nothing to advise.
-        if isRetry, old.id != id, memory.id != store.id, try await successor(of: old, caller.afterBarrier) == nil {
+        if target.subject == nil, try await successor(of: old, caller.afterBarrier) == nil {
             return committed.with(.done(Correction(memory: memory, copies: [])))
         }
         var warnings = TextWarnings.all(for: sent, storedAs: memory.content, id: memory.id)
+        if let end = memory.expiresAt, old.expiresAfter(end) {
+            warnings.append("The correction expires at \(end), and the old text is then current again.")
+        }
         if TextWarnings.dropsMost(of: old.content, for: memory.content) {
             warnings.append(
                 "The old text said much more, and all of it now counts as outdated. "

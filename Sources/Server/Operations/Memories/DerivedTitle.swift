@@ -49,7 +49,7 @@ public struct DerivedTitle: Sendable {
     }
 
     /// Whether `title` is this title, possibly with a suffix that makes it unique.
-    private func matches(_ title: String) -> Bool {
+    func matches(_ title: String) -> Bool {
         guard title.hasPrefix(text) else { return false }
         let suffix = title.dropFirst(text.count)
         return suffix.isEmpty || suffix.wholeMatch(of: /(?: #[0-9a-f]{12})?\+*(?: \((?:\d|[0-9a-f-]{36})\))?/) != nil

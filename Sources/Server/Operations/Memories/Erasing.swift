@@ -41,16 +41,16 @@ extension MemoryOperations {
     public func erase(
         id: String, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
-        try check(Validation.id(id))
-        try caller.authorize(.admin)
         let epoch = service.fleet()?.epoch
-        try await requireHolder(of: .anyVersion(id, kind: .erasable), taking: waitMilliseconds / 1_000, caller)
-        try await authorizeErasure(caller)
-        guard service.featureLevel() >= FeatureLevel.history else {
-            let reason = "erasing needs feature level \(FeatureLevel.history), which not all members have yet"
-            throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
+        let target = try await target(id, in: .erasable, taking: waitMilliseconds / 1_000, caller) {
+            () throws(OperationError) in
+            try await authorizeErasure(caller)
+            guard service.featureLevel() >= FeatureLevel.history else {
+                let reason = "erasing needs feature level \(FeatureLevel.history), which not all members have yet"
+                throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
+            }
         }
-        let command = EraseCommand(id: try await erasableID(id, caller))
+        let command = EraseCommand(id: try await erasedID(of: target, given: id, caller))
         let part = try await minedPart(command.id, caller)
         if let part { await addToCaptureLedger(part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)
@@ -196,23 +196,15 @@ extension MemoryOperations {
         }
     }
 
-    /// Resolves a prefix, for a retry from its stored outcome. Only UUIDs can be abbreviated, so that `note-1`
-    /// never erases `note-10`.
-    private func erasableID(_ id: String, _ caller: Caller) async throws(OperationError) -> String {
-        if IDGenerator.isFullID(id) { return id }
-        let found = try await read("lookup", caller) { (reader) throws(StoreError) in
-            try reader.knownIDs(withPrefix: id) + reader.erasedOrRequestIDs(withPrefix: id)
-        }
-        if found.value.contains(id) { return id }
-        let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()
-        if isInFleet || matches.count > 1, try await isRetry(caller) {
-            // A retry continues with the copies of the memory that its first attempt erased.
-            let command = Command.erase(EraseCommand(id: id))
-            let first = try await submit(command, caller, needs: .admin, at: now(), mayMissQuorum: true)
-            return try await waitForErasure(of: id, first, milliseconds: 0, caller).value.erasure.id
-        }
-        guard matches.count > 1 else { return matches.first ?? id }
-        throw Self.ambiguous(id, matches, at: found.stamp)
+    /// Reads an unresolved prefix from the stored outcome, so that a retry continues with the copies of the memory that
+    /// its first attempt erased.
+    private func erasedID(
+        of target: WriteTarget, given id: String, _ caller: Caller
+    ) async throws(OperationError) -> String {
+        guard target.isRepeatedPrefix, target.id == id else { return target.id }
+        let first = try await submit(
+            .erase(EraseCommand(id: id)), caller, needs: .admin, at: now(), mayMissQuorum: true)
+        return try await waitForErasure(of: id, first, milliseconds: 0, caller).value.erasure.id
     }
 
     private func progress(

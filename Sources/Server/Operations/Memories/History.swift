@@ -35,19 +35,10 @@ extension MemoryOperations {
     public func revert(
         id: String, to version: UInt64, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(result: Governed<Memory>, warning: String?)> {
-        try check(Validation.id(id))
-        try caller.authorize(.write)
-        try await requireHolder(of: .anyVersion(id), caller)
-        try await requireLevel(FeatureLevel.history, for: "revert", caller)
-        var (fullID, keepsPrefix) = (id, false)
-        if !IDGenerator.isFullID(id) {
-            let found = try await query("lookup", caller) { (reader, _) throws(StoreError) in
-                try reader.knownIDs(withPrefix: id)
-            }
-            if isInFleet || found.value.count > 1 { keepsPrefix = try await isRetry(caller.afterBarrier) }
-            if found.value.count > 1, !keepsPrefix { throw Self.ambiguous(id, found.value, at: found.stamp) }
-            fullID = found.value.first ?? id
+        let target = try await target(id, in: .anyVersion, caller) { () throws(OperationError) in
+            try await requireLevel(FeatureLevel.history, for: "revert", caller)
         }
+        var fullID = target.id
         // The history may be gone or unreadable after the commit, so the warning is read before it too.
         let fleet = service.fleet()
         var forecast: RevertLoss?
@@ -58,7 +49,7 @@ extension MemoryOperations {
         }
         let now = try await synchronizedNow()
         let command = RevertCommand(
-            id: keepsPrefix ? id : fullID, version: version, expectedVersion: expectedVersion,
+            id: target.id, version: version, expectedVersion: expectedVersion,
             caller: try agentID(of: caller), pendingID: freshID(), at: now.text)
         let committed = try await submit(.revert(command), caller, at: now)
         let result: Governed<Memory>
@@ -70,14 +61,23 @@ extension MemoryOperations {
                 .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)
         default: result = try pendingResult(committed, .update).value
         }
-        guard let fleet else { return committed.with((result, nil)) }
+        let hidden = await warning(ifSuperseded: result, caller)
+        guard let fleet else { return committed.with((result, hidden)) }
         let loss = await readIfPossible("lost links", caller) { [written, fullID] (reader) throws(StoreError) in
             try reader.loss(ofReverting: fullID, to: version, as: written)
         }
-        if let loss = loss ?? nil { return committed.with((result, loss.warning)) }
+        if let loss = loss ?? nil { return committed.with((result, loss.warning ?? hidden)) }
         let isCertain = forecast != nil && !fleet.hidesRows && fleet.epoch == service.fleet()?.epoch
         let doubt = "links to other shards and a namespace there are not restored, and it is unknown if there were any"
-        return committed.with((result, forecast?.warning ?? (isCertain ? nil : doubt)))
+        return committed.with((result, forecast?.warning ?? (isCertain ? hidden : doubt)))
+    }
+
+    private func warning(ifSuperseded result: Governed<Memory>, _ caller: Caller) async -> String? {
+        guard case .done(let memory) = result else { return nil }
+        let successors = await readIfPossible("successor", caller) { [now = now().text] (reader) throws(StoreError) in
+            try reader.successors(of: memory, now: now)
+        }
+        return successors?.last.map { "memory \($0) supersedes this text, so agents get that one" }
     }
 
     /// Returns a page of the writes with which the caller would undo an agent's changes. Nothing is changed.

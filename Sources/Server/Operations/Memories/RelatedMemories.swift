@@ -12,21 +12,18 @@ extension MemoryOperations {
     private static let relatedMillisecondsMax = 1_500
 
     /// Returns the current memories of a project that are nearest to a text which was just stored as `id`.
-    /// - Parameter metadata: That of the text. A memory with another value for one of its members is left out, because
-    ///   it may be about another user.
+    /// - Parameter metadata: That of the text.
     public func related(
         to text: String, storedAs id: String, in namespace: String, metadata: JSONValue = [:], _ caller: Caller
     ) async -> [Memory] {
-        let members = metadata.objectValue?.members ?? []
-        return await nearest(to: text, in: namespace, atLeast: Self.relatedRelevanceMin, caller) { memory in
-            let other = members.isEmpty ? JSONObject() : memory.metadataObject
-            return memory.id != id && members.allSatisfy { other[$0.key] ?? $0.value == $0.value }
-        }
+        let details = FactDetails(metadata: metadata.objectValue ?? JSONObject(), tags: [])
+        return await nearest(to: text, details, in: namespace, atLeast: Self.relatedRelevanceMin, except: id, caller)
     }
 
     /// Returns the current memories that say nearly the same as one that was just corrected by `id`.
     func copies(of old: Memory, correctedBy id: String, _ caller: Caller) async -> [Memory] {
-        await nearest(to: old.content, in: old.namespace, atLeast: Self.copyRelevanceMin, caller) { $0.id != id }
+        await nearest(
+            to: old.content, FactDetails(old), in: old.namespace, atLeast: Self.copyRelevanceMin, except: id, caller)
     }
 
     /// Runs a recall that only adds to another answer, and so never fails or forwards the request.
@@ -46,20 +43,27 @@ extension MemoryOperations {
             result.finish()
         }
         defer { for task in [search, timer] { task.cancel() } }
-        return await results.first { _ in true }?.filter { $0.supersededBy == nil } ?? []
+        return await results.first { _ in true }?.filter(\.isCurrentFact) ?? []
     }
 
+    /// Leaves out the memories whose metadata contradicts, because they may be about another user.
     private func nearest(
-        to text: String, in namespace: String, atLeast relevance: Double, _ caller: Caller,
-        where isWanted: (Memory) -> Bool
+        to text: String, _ details: FactDetails, in namespace: String, atLeast relevance: Double, except id: String,
+        _ caller: Caller
     ) async -> [Memory] {
         var query = RecallQuery(
             context: String(text.prefix(Self.relatedQueryLength)), namespace: namespace, limit: Self.relatedCandidates,
             asAgent: caller.asAgent)
         (query.reach, query.minScore) = (.project, relevance)
         // The other parts of the score favour what was stored just before the text.
-        return await supplementaryHits(query, caller).filter { isWanted($0.memory) }
+        return await supplementaryHits(query, caller)
+            .filter { $0.memory.id != id && !details.contradicts(FactDetails($0.memory)) }
             .sorted { $0.parts.words + $0.parts.meaning > $1.parts.words + $1.parts.meaning }
             .prefix(Self.relatedMax).map(\.memory)
     }
+}
+
+extension RecallHit {
+    /// Whether the hit is one to show to an agent.
+    public var isCurrentFact: Bool { supersededBy == nil && !memory.isPlaceholder }
 }

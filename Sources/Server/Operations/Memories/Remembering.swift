@@ -26,7 +26,11 @@ extension MemoryOperations {
             try await requireLevel(FeatureLevel.historyFixes, for: "remember with metadata, tags or ttl_secs", caller)
             (input.metadata, input.tags, input.ttlSeconds) = (metadata, tags, ttlSeconds)
         }
-        input.content = try await storedSpelling(of: input.content, in: namespace, caller)
+        // Below this level, another spelling would give its lifetime to the stored text.
+        if ttlSeconds == nil || service.featureLevel() >= FeatureLevel.facts {
+            input.content = try await storedSpelling(of: input, in: namespace, caller)
+        }
+        let isRespelled = input.content != Self.withoutBlankEnds(text)
         DerivedTitle.assign(to: &input)
         (input.namespace, input.source, input.tier) = (namespace, source, .long)
         let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))
@@ -37,26 +41,42 @@ extension MemoryOperations {
         let store = input.command(
             id: freshID(), at: now, timeToLive: TimeToLive(), agentID: agentID, scope: nil, caller)
         var commandOptions = CommandOptions()
-        commandOptions.explicitExpiryIDs = input.hasExplicitExpiry ? [store.id] : []
+        commandOptions.explicitExpiryIDs = input.hasExplicitExpiry && !isRespelled ? [store.id] : []
         let committed = try await submit(
             .remember(RememberCommand(store: store, caller: agentID, pendingID: freshID())), caller, at: now,
             commandOptions: commandOptions)
-        func warning(_ id: String) -> String? {
-            TextWarnings.all(for: text, storedAs: store.content, id: id).joined(separator: " ").nonEmpty
-        }
+        let memory: (id: String, isNew: Bool)
         switch committed.outcome {
-        case .stored(let id, _, let isNew): return committed.with(.done((id, isNew, warning(id))))
-        case .promoted(let id): return committed.with(.done((id, false, warning(id))))
+        case .stored(let id, _, let isNew): memory = (id, isNew)
+        case .promoted(let id): memory = (id, false)
         default: return try pendingResult(committed, .store)
         }
+        var warnings = TextWarnings.all(for: text, storedAs: store.content, id: memory.id)
+        if !memory.isNew, let expiry = store.expiresAt {
+            warnings += await lifetimeWarnings(of: memory.id, requested: expiry, caller)
+        }
+        return committed.with(.done((memory.id, memory.isNew, warnings.joined(separator: " ").nonEmpty)))
     }
 
-    /// Archives the memory with exactly this id, or queues that for approval.
+    /// Says if a known text has kept a longer lifetime than the requested one, or has lost it.
+    private func lifetimeWarnings(of id: String, requested: String, _ caller: Caller) async -> [String] {
+        let versions = await readIfPossible("lifetime", caller.afterBarrier) { (reader) throws(StoreError) in
+            try reader.history(of: id, before: nil, limit: 2)?.versions.map(\.memory) ?? []
+        }
+        guard let present = versions?.first else { return [] }
+        guard let expiry = present.expiresAt, !present.expiresAfter(requested) else {
+            return ["The text was already remembered for longer, by another writer or in another spelling, and stays."]
+        }
+        let wasLonger = versions?.dropFirst().first?.expiresAfter(expiry) ?? true
+        return wasLonger ? ["The text was already remembered, and now expires at \(expiry)."] : []
+    }
+
+    /// Archives a memory, or queues that for approval.
     /// - Returns: false if there is no such memory.
-    public func forget(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<Bool>> {
+    public func forget(_ target: WriteTarget, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<Bool>>
+    {
         let reason = "forget"
-        try check(Validation.id(id))
-        try await requireHolder(of: IDSearch(.live, [id]), caller)
+        let id = target.id
         guard try await hasLevel(FeatureLevel.historyFixes, caller) else {
             let result = try await archive(ids: [id], reason: reason, caller)
             return result.with(.done(!result.value.archived.isEmpty))
@@ -83,8 +103,13 @@ extension MemoryOperations {
 
     /// Returns the id of the current memory, if this one is superseded.
     public func successor(of memory: Memory, _ caller: Caller) async throws(OperationError) -> String? {
+        try await successors(of: memory, caller).last
+    }
+
+    /// Returns the ids of the memories that supersede this one in turn.
+    public func successors(of memory: Memory, _ caller: Caller) async throws(OperationError) -> [String] {
         try await query("successor", caller) { (reader, now) throws(StoreError) in
-            try reader.successor(of: memory, now: now.text)
+            try reader.successors(of: memory, now: now.text)
         }.value
     }
 
@@ -103,7 +128,8 @@ extension MemoryOperations {
 
     /// Lists the memories of a namespace, its ancestors and `global` that are not superseded.
     public func current(
-        inProject namespace: String, offset: Int, limit: Int, filter: ValueFilter? = nil, _ caller: Caller
+        inProject namespace: String, offset: Int, limit: Int, filter: ValueFilter? = nil, isNewestFirst: Bool = false,
+        _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Memory]> {
         guard (0...Self.currentOffsetMax).contains(offset) else {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
@@ -111,10 +137,11 @@ extension MemoryOperations {
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
         return try await read(within: ShardReach(project: namespace), caller) { (caller) throws(OperationError) in
             try await query("list", caller) { (reader, now) throws(StoreError) in
-                try reader.current(inProject: namespace, range, filter: filter, now: now.text)
+                try reader.current(
+                    inProject: namespace, range, filter: filter, isNewestFirst: isNewestFirst, now: now.text)
             }
         } acrossShards: { () throws(OperationError) in
-            try await gatherCurrent(inProject: namespace, range, filter: filter, caller)
+            try await gatherCurrent(inProject: namespace, range, filter: filter, isNewestFirst: isNewestFirst, caller)
         }
     }
 }

@@ -116,13 +116,18 @@ extension MemoryOperations {
         var result = RecallResponse(found.value)
         if let reranker { result = try await rerank(found.value, for: query, by: reranker, caller) }
         if skipped > 0 { result.skippedShardCount = skipped }
+        if touches { countAccess(of: result.hits, by: requested, caller) }
+        return found.with(result)
+    }
+
+    /// Counts an access of the hits of a recall that were shown.
+    public func countAccess(of hits: [RecallHit], by requested: RecallQuery, _ caller: Caller) {
         // Recalling a message marks it as read, so only its recipient's recall may count as an access.
         let inbox = caller.viewing(from: requested.asAgent).ownInbox(naming: requested.namespace)
         // A superseded memory is not accessed, or it could be promoted and outlive its correction.
-        let used = result.hits.filter { $0.supersededBy == nil }.map(\.memory)
+        let used = hits.filter { $0.supersededBy == nil }.map(\.memory)
             .filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
-        if touches, !used.isEmpty { touch(used, caller) }
-        return found.with(result)
+        if !used.isEmpty { touch(used, caller) }
     }
 
     /// Returns a caller whose reads see every write that these shards have acknowledged.

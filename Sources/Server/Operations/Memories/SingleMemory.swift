@@ -34,8 +34,8 @@ extension MemoryOperations {
         id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Memory>> {
         try check(Validation.id(id) ?? input.validationError)
-        try await requireHolder(of: .memory(id), writing: input.namespace, caller)
-        let (target, now) = (try await target(id, caller), try await synchronizedNow())
+        let target = try await target(id, writing: input.namespace, caller)
+        let now = try await synchronizedNow()
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
         if input.signature != nil { try await requireSignatures(caller) }
         var commandOptions = CommandOptions()
@@ -57,17 +57,15 @@ extension MemoryOperations {
     public func delete(
         id: String, expectedVersion: UInt64?, asOwner: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Void>> {
-        try check(Validation.id(id))
-        try caller.authorize(.write)
-        try await requireHolder(of: .memory(id), caller)
         let agentID: String
         do { agentID = try self.agentID(of: caller) } catch {
             // v0.6.3 looks up the memory before it validates the agent id, so "not found" takes precedence.
-            _ = try Self.single(try await lookup(id, caller), id)
+            _ = try await liveTarget(id, caller)
             throw error
         }
+        let target = try await target(id, caller)
         if asOwner { try await requireLevel(FeatureLevel.historyFixes, for: "as_owner", caller) }
-        let (target, now) = (try await target(id, caller), now())
+        let now = now()
         let command = DeleteCommand(id: target.id, expectedVersion: expectedVersion)
         let committed = try await submit(
             try await governed(.delete(command), by: agentID, caller, at: now), caller, at: now,
@@ -84,8 +82,8 @@ extension MemoryOperations {
         id: String, toNamespace: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<String>> {
         try check(Validation.id(id) ?? toNamespace.flatMap(Validation.namespace))
-        try await requireHolder(of: .memory(id), writing: toNamespace, caller)
-        let (target, now) = (try await target(id, caller), now())
+        let target = try await target(id, writing: toNamespace, caller)
+        let now = now()
         let promotion = PromoteCommand(
             id: target.id, at: now.text, toNamespace: toNamespace, cloneID: toNamespace == nil ? "" : freshID())
         let command = GovernedCommand(
@@ -101,50 +99,6 @@ extension MemoryOperations {
         }
         guard case .promoted(let id) = committed.outcome else { return try pendingResult(committed, .promote) }
         return committed.with(.done(id))
-    }
-
-    /// The row that an id or id prefix in a write resolved to.
-    private struct WriteTarget {
-        var id: String
-        /// The error from resolving the prefix. It is returned to the caller unless the write turns out to be a retry.
-        var failure: OperationError?
-
-        func checkOutcome(_ committed: Committed, expectedVersion: UInt64?) throws(OperationError) {
-            switch committed.outcome {
-            case .notFound: throw failure ?? .notFound(at: committed.stamp)
-            case .versionConflict(let current):
-                throw OperationError(
-                    .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)
-            default: break
-            }
-        }
-    }
-
-    /// Resolves the id of a write. A full id is not looked up, because the state machine checks whether the row exists.
-    /// An unmatched prefix may be the retry of a delete, so with an idempotency key the command is still submitted to
-    /// retrieve its original outcome.
-    private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
-        try caller.authorize(.write)
-        if IDGenerator.isFullID(id) { return WriteTarget(id: id) }
-        let found = try await lookup(id, caller)
-        if try await isRetryInFleet(caller.afterBarrier) { return WriteTarget(id: id) }
-        do { return WriteTarget(id: try Self.single(found, id).id) } catch {
-            guard caller.idempotency != nil else { throw error }
-            return WriteTarget(id: id, failure: error)
-        }
-    }
-
-    /// Looks up an id prefix for a write. The read is always linearizable, regardless of the caller's consistency
-    /// level.
-    func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
-        try await barrier(.linearizable, caller)
-        let viewer = caller.detached.viewing(from: caller.asAgent)
-        let found = try await read("lookup", viewer, isBrief: caller.readableNamespaces == nil) {
-            (reader) throws(StoreError) in
-            try reader.lookup(id)
-        }
-        try requireSameEpoch(caller)
-        return found.value
     }
 
     static func single(

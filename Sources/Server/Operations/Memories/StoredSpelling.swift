@@ -1,23 +1,28 @@
-// Texts that differ only in case or final punctuation are one memory. The proposer compares them, because the case of
-// letters depends on the Unicode version, which apply must not.
+// Texts that differ only in capitalization or final punctuation are one memory. The proposer compares them, because
+// the case of letters depends on the Unicode version, which apply must not.
+
+import JSON
 
 extension MemoryOperations {
     private static let respelledBytesMax = 1_000
     private static let spellingCandidates = 50
 
-    /// Returns the text as a current memory of the namespace spells it, or else unchanged.
+    /// Returns the text as a current memory with the same details spells it, or else unchanged.
     /// - Parameter id: A memory to ignore, whose spelling is being corrected.
     func storedSpelling(
-        of text: String, in namespace: String, except id: String? = nil, _ caller: Caller
+        of input: CreateInput, in namespace: String, except id: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> String {
+        let text = input.content
+        let details = FactDetails(metadata: input.metadata.objectValue ?? JSONObject(), tags: input.tags)
         guard text.utf8.count <= Self.respelledBytesMax, caller.permissions.contains(.read) else { return text }
         let key = Self.spellingKey(text)
         let search = SearchQuery(text: key, namespace: namespace, limit: Self.spellingCandidates)
         return try await query("search", caller) { (reader, now) throws(StoreError) in
             var spellings: [String] = []
             for memory in try reader.search(search, now: now.text)
-            where memory.id != id && Self.spellingKey(memory.content) == key && DerivedTitle.isTitle(of: memory) {
-                if try reader.successor(of: memory, now: now.text) == nil { spellings.append(memory.content) }
+            where memory.id != id && Self.spellingKey(memory.content) == key && FactDetails(memory) == details {
+                guard DerivedTitle(of: memory.content).matches(memory.title) else { continue }
+                if try reader.successors(of: memory, now: now.text).isEmpty { spellings.append(memory.content) }
             }
             return spellings.first { $0 == text } ?? spellings.first ?? text
         }.value
@@ -32,7 +37,7 @@ extension MemoryOperations {
         return String(whole[...last])
     }
 
-    /// Keeps the case of paths, file names, flags, variables and text between backticks.
+    /// Lowercases capitalized words, except in paths, file names, flags, variables and text between backticks.
     private static func lowercasingProse(_ text: String) -> String {
         var isQuoted = false
         return text.split(separator: " ", omittingEmptySubsequences: false).map { word in
@@ -40,7 +45,8 @@ extension MemoryOperations {
                 isQuoted || word.contains(where: "/\\_`=$%".contains) || word.prefix { !$0.isLetter }.contains("-")
                 || zip(word, word.dropFirst()).contains { $0 == "." && $1.isLetter }
             if !word.count(where: { $0 == "`" }).isMultiple(of: 2) { isQuoted.toggle() }
-            return isCode ? String(word) : word.lowercased()
+            return isCode || word.dropFirst().contains { $0.isUppercase || $0.isNumber }
+                ? String(word) : word.lowercased()
         }.joined(separator: " ")
     }
 }

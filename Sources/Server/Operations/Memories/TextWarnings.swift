@@ -7,7 +7,7 @@ public enum TextWarnings {
         [spelling(of: sent, storedAs: stored, id: id), credential(in: stored, id: id)].compactMap { $0 }
     }
 
-    /// Warns unless only the first letter or a full stop differs, because `userId` may not mean `userID`.
+    /// Warns unless only the first letter or a full stop differs, because `Polish` may not mean `polish`.
     private static func spelling(of sent: String, storedAs stored: String, id: String) -> String? {
         let texts = [sent, stored].map { WrittenText.trimmed($0).dropFirst().filter { !".。".contains($0) } }
         guard texts[0] != texts[1] else { return nil }

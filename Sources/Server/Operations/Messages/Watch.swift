@@ -102,7 +102,7 @@ public struct Watch: Sendable {
                 }
                 return page.handover == nil && page.changes.count < Self.pageChangesMax
             }
-            guard let scan, let fleet = reader.fleet else { return nil }
+            guard let scan, let fleet = reader.fleet, try !reader.hasMovedKeys(in: page.changes) else { return nil }
             page.position.number = page.handover == nil ? scan.through : page.handoverNumber - 1
             page.isComplete = scan.isComplete
             page.isLast = scan.isComplete && !reach.owners(in: fleet.map).contains(fleet.shardName)
@@ -134,6 +134,15 @@ public struct Watch: Sendable {
 }
 
 extension StoreReader {
+    /// Whether a move has removed the key of a record's change. A watcher would take that for an erasure.
+    fileprivate func hasMovedKeys(in changes: [Change]) throws(StoreError) -> Bool {
+        let nameless = changes.filter { $0.record != nil && $0.record?.key == nil }
+        guard !nameless.isEmpty else { return false }
+        return try handovers().contains { mark, handover in
+            nameless.contains { $0.number < mark.number && handover.subtree.contains($0.namespace ?? "") }
+        }
+    }
+
     /// Returns the change as a watch of these namespaces reports it, or nil if it does not.
     fileprivate func watched(_ change: Change, in watched: NamespaceSet?) throws(StoreError) -> Change? {
         guard change.isWatched(in: watched), let seen = try redacted(change) else { return nil }
@@ -145,7 +154,7 @@ extension Change {
     /// Changes to keys belong to the audit log, and those that exist only for federation peers change nothing here.
     fileprivate func isWatched(in watched: NamespaceSet?) -> Bool {
         guard kind != .key, kind != .signer, origin != Change.correction else { return false }
-        if detail == Change.otherID { return false }
+        if detail == Change.otherID || (kind == .purged && detail == Change.earlierText) { return false }
         return watched.map { namespaces.contains(where: $0.contains) } ?? true
     }
 }

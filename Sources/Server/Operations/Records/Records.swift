@@ -48,6 +48,10 @@ extension MemoryOperations {
             return try await gatherRecords(addingBases(to: queries, caller), caller)
         }
         for (index, page) in found.value.enumerated() {
+            guard page.isCursorOutdated == nil else {
+                throw .invalid(
+                    "reads[\(index)].cursor is from before a move gave the records new versions; read them again")
+            }
             guard let mismatch = page.mismatch, let vector = queries[index].vector else { continue }
             throw OperationError(
                 .invalid(

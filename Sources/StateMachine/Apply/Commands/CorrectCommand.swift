@@ -77,12 +77,29 @@ extension ApplyContext {
     func store(_ correction: StoreCommand, superseding id: String) throws(StoreError) -> Outcome {
         let outcome =
             if let merged = try merge(correction, superseding: id) { merged } else {
-                try storeAndNotify(correction, caller: callerName)
+                try storeAndNotify(withFindableTitle(correction), caller: callerName)
             }
-        guard case .stored(let newID, _, _) = outcome else { return outcome }
+        guard case .stored(let newID, _, let isNew) = outcome else { return outcome }
+        if meta.has(.revertTakesBackLinks), !isNew, let reused = try memory(id: newID)?.memory,
+            reused.version == version
+        {
+            try link(written: reused, superseding: id)
+            return .updated(reused)
+        }
         let key = LinkKey(sourceID: newID, targetID: id, relation: SuccessorChains.relation)
         _ = try link(LinkCommand(key: key, at: correction.at))
         return try memory(id: newID).map { .updated($0.memory) } ?? outcome
+    }
+
+    /// Replaces the id in a derived title by a suffix under which `remember` finds the fact.
+    private func withFindableTitle(_ correction: StoreCommand) throws(StoreError) -> StoreCommand {
+        var store = correction.withoutIDInTitle
+        guard meta.has(.detailsSeparateFacts), store != correction, !correction.metadata.mayHoldSignature,
+            MetadataFields.object(correction.metadata)?["derived_title"] != nil,
+            let title = try lookUp(textAndDetailsOf: store).freeTitle
+        else { return correction }
+        store.title = title
+        return store
     }
 
     /// From feature level 13 on, a correction without a title of its own reuses a memory that already has its text.
@@ -91,14 +108,7 @@ extension ApplyContext {
         guard meta.has(.historyFixes), let sent = MetadataFields.object(correction.metadata),
             sent["derived_title"] != nil
         else { return nil }
-        var plain = correction
-        let suffix = " (\(correction.id))".utf8
-        if plain.title.utf8.reversed().starts(with: suffix.reversed()) {
-            plain.title = String(decoding: plain.title.utf8.dropLast(suffix.count), as: UTF8.self)
-        }
-        var known = try lookUp(textAndDetailsOf: plain).known
-        if known == nil { known = try lookUp(textOf: plain).known }
-        guard let known, !known.id.hasSameBytes(as: id), known.expiresAt == nil,
+        guard let known = try memory(reusedBy: correction.withoutIDInTitle, of: id), !known.id.hasSameBytes(as: id),
             known.metadataObject["scope"] == sent["scope"], !correction.metadata.mayHoldSignature
         else { return nil }
         var metadata = known.metadataObject
@@ -132,9 +142,17 @@ extension ApplyContext {
 
     /// A second correction of one memory would leave two current versions.
     private func refusal(ofSuperseded old: Memory, at: String) throws(StoreError) -> Outcome? {
-        var visibility = VisibilityScope()
-        if let position = options.viewingNamespace { visibility.viewingNamespace = try storedSpelling(position) }
-        var chains = try SuccessorChains(database, visibility: visibility, now: at)
-        return try chains.chain(after: old).last.map { .refused(.superseded, detail: $0.id) }
+        try successors(of: old, at: at).last.map { .refused(.superseded, detail: $0.id) }
+    }
+}
+
+extension StoreCommand {
+    fileprivate var withoutIDInTitle: Self {
+        var plain = self
+        let suffix = " (\(id))".utf8
+        if title.utf8.reversed().starts(with: suffix.reversed()) {
+            plain.title = String(decoding: title.utf8.dropLast(suffix.count), as: UTF8.self)
+        }
+        return plain
     }
 }

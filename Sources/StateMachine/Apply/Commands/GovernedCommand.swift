@@ -156,7 +156,10 @@ extension ApplyContext {
         switch action {
         case .store(let command):
             if let id = options.variant?.correctedID { return try store(command, superseding: id) }
-            return try isReverting ? recreate(command) : storeAndNotify(command, caller: caller)
+            guard isReverting else { return try storeAndNotify(command, caller: caller) }
+            let outcome = try recreate(command)
+            if case .stored = outcome { try takeBackLinks(of: command.id, at: command.at) }
+            return outcome
         case .delete(let command):
             guard let reason = options.variant?.archiveReason else { return try delete(command) }
             guard let row = try memory(id: command.id) else { return .notFound }

@@ -141,7 +141,7 @@ extension ApplyContext {
 
     private func importMemory(_ memory: Memory, _ report: inout ImportReport) throws(StoreError) {
         if let existing = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
-            _ = try store(StoreCommand(memory))
+            _ = try store(StoreCommand(memory), isCopy: true)
             report.counts.created += 1
             if !existing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = existing.id }
             return

@@ -1,5 +1,3 @@
-import JSON
-
 /// Stores a text unless a current memory already has it, and never replaces another text.
 ///
 /// The title is chosen during apply, because another write could take it between a lookup and a store.
@@ -8,8 +6,6 @@ public struct RememberCommand: CommandDefinition {
     static let featureLevel = FeatureLevel.history
     /// The priority of a pinned memory. A text that is already known takes no other priority from the command.
     public static let pinnedPriority = 10
-    /// The numbers that are appended to a title that is in use. The id is appended if those titles are in use too.
-    fileprivate static let titleNumbers = 2...9
 
     public var store: StoreCommand
     public var caller: String
@@ -53,6 +49,8 @@ public struct RememberCommand: CommandDefinition {
     /// Ends the memory's expiry. From feature level 13 on, it gets the command's expiry instead, if there is one, and a
     /// new date if the caller may edit it.
     private func renew(_ known: Memory, in context: ApplyContext) throws(StoreError) -> Outcome {
+        var store = store
+        store.expiresAt = context.expiry(of: known, repeatedBy: store)
         let pins = store.priority == Self.pinnedPriority && known.priority != store.priority
         let isRequired = pins || store.expiresAt != nil
         if context.meta.has(.historyFixes), isRequired || known.expiresAt == nil {
@@ -87,51 +85,7 @@ extension UpdateCommand {
     }
 }
 
-extension Memory {
-    /// The canonical form of the tags and of the metadata that a caller gave, or nil if there are none.
-    fileprivate var details: [UInt8]? {
-        let assigned = ["agent_id", "derived_title", Authorship.writerKey, MemorySignature.metadataKey]
-        let own = metadataObject.members.filter {
-            !assigned.contains($0.key) && !$0.key.utf8.starts(with: "mneme_".utf8)
-        }
-        if own.isEmpty, tags.isEmpty { return nil }
-        let sortedTags = tags.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
-        return Array((JSONObject(own.map { ($0.key, $0.value) }).text + TagsText.encode(sortedTags)).utf8)
-    }
-}
-
 extension ApplyContext {
-    /// From feature level 13 on, a text with metadata or tags matches only a memory with the same ones. Its title ends
-    /// with their hash, so that any number of users can have the same text in one namespace.
-    func lookUp(textAndDetailsOf store: StoreCommand) throws(StoreError) -> (known: Memory?, freeTitle: String?) {
-        guard meta.has(.historyFixes), let details = store.memory(version: 0).details else {
-            return try lookUp(textOf: store)
-        }
-        // A correction has the plain title.
-        if let known = try lookUp(textOf: store, where: { $0.details == details }).known { return (known, nil) }
-        var hashed = store
-        hashed.title += " #" + hexadecimal(SHA256Digest.of(details).prefix(6))
-        return try lookUp(textOf: hashed) { $0.details == details }
-    }
-
-    /// Looks under a derived title and its numbered forms for a current, visible memory with the same text.
-    /// - Returns: that memory, or else the first of the titles that is free.
-    func lookUp(
-        textOf store: StoreCommand, where matches: (Memory) -> Bool = { _ in true }
-    ) throws(StoreError) -> (known: Memory?, freeTitle: String?) {
-        var freeTitle: String?
-        for suffix in [""] + RememberCommand.titleNumbers.map({ " (\($0))" }) + [" (\(store.id))"] {
-            guard let holder = try titleHolder(store.namespace, store.title + suffix, at: store.at) else {
-                freeTitle = freeTitle ?? store.title + suffix
-                continue
-            }
-            var chains = try SuccessorChains(database, visibility: VisibilityScope(), now: store.at)
-            let current = try visibleMemory(id: chains.chain(after: holder).last?.id ?? holder.id)?.memory
-            if let current, current.content.hasSameBytes(as: store.content), matches(current) { return (current, nil) }
-        }
-        return (nil, freeTitle)
-    }
-
     /// Whether an update would succeed, without an approval.
     func allowsAtOnce(_ update: UpdateCommand, of memory: Memory) throws(StoreError) -> Bool {
         guard try evaluate(update, of: memory).decision == .allow else { return false }

@@ -151,7 +151,7 @@ extension ApplyContext {
     private func placeholder(_ command: StandardCommand) -> StoreCommand {
         StoreCommand(
             id: command.placeholderID, tier: .long, namespace: command.namespace,
-            title: StandardRow.title(command.namespace), content: "namespace standard for \(command.namespace)",
+            title: StandardRow.title(command.namespace), content: StandardRow.placeholderText(command.namespace),
             tags: [StandardRow.tag], priority: 5, confidence: 1, source: "api", at: command.at, expiresAt: nil,
             metadata: JSONObject([("agent_id", .string(StandardRow.owner))]).text)
     }

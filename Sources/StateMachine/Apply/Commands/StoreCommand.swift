@@ -110,7 +110,8 @@ extension ApplyContext {
     }
 
     /// Upsert on (title, namespace).
-    func store(_ command: StoreCommand) throws(StoreError) -> Outcome {
+    /// - Parameter isCopy: whether the text comes from another memory or store, and so is no newer than a correction.
+    func store(_ command: StoreCommand, isCopy: Bool = false) throws(StoreError) -> Outcome {
         var command = command
         var held = try memory(equivalentTo: command.namespace, command.title)
         if meta.has(.policyEnforcement), let old = held?.memory {
@@ -121,7 +122,7 @@ extension ApplyContext {
                 held = try memory(equivalentTo: command.namespace, command.title)
             }
         }
-        if let held { return try store(command, over: held) }
+        if let held { return try store(command, over: held, isCopy: isCopy) }
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
         let memory = command.memory(version: version)
         // A revert stores a deleted memory under its own id.
@@ -131,7 +132,7 @@ extension ApplyContext {
         return .stored(id: memory.id, version: memory.version, created: true)
     }
 
-    private func store(_ command: StoreCommand, over existing: MemoryRow) throws(StoreError) -> Outcome {
+    private func store(_ command: StoreCommand, over existing: MemoryRow, isCopy: Bool) throws(StoreError) -> Outcome {
         var merged = merge(command, into: existing.memory)
         if meta.has(.policyEnforcement) { merged.expiresAt = try expiryAfterStore(command, over: existing.memory) }
         if options.replacesRank {
@@ -139,8 +140,13 @@ extension ApplyContext {
             merged.confidence = command.confidence
             merged.source = existing.memory.source
         }
-        try write(merged, over: existing)
-        if options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(merged) }
+        let setsExpiry = options.hasExplicitExpiry(of: command.id)
+        if isCopy {
+            try write(merged, over: existing)
+        } else {
+            try write(current: &merged, over: existing, at: command.at, setsExpiry: setsExpiry)
+        }
+        if setsExpiry { try recordExplicitExpiry(merged) }
         return .stored(id: merged.id, version: merged.version, created: false)
     }
 

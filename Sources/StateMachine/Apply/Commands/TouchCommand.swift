@@ -51,7 +51,8 @@ extension ApplyContext {
             func touched(mayPromote: Bool) -> (row: TouchedColumns, promotedOrRaised: Bool) {
                 TouchRule.touched(
                     before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
-                    hasLevel3Rules: meta.has(.changeStream), mayPromote: mayPromote)
+                    hasLevel3Rules: meta.has(.changeStream), mayPromote: mayPromote, mayPin: !meta.has(.recallNeverPins)
+                )
             }
             var (after, promotedOrRaised) = touched(mayPromote: true)
             if promotedOrRaised, try !mayPromoteByRecall(id) { (after, promotedOrRaised) = touched(mayPromote: false) }
@@ -159,7 +160,6 @@ enum TouchRule {
     static let accessCountMax: Int64 = 1_000_000
     static let promotionAccessCount: Int64 = 5
     static let priorityBumpEvery: Int64 = 10
-    static let priorityMax: Int64 = 10
 
     /// - Parameters:
     ///   - row: the row before the recall. Its `lastAccessedAt` is ignored.
@@ -169,7 +169,7 @@ enum TouchRule {
     /// - Returns: the updated row, and whether its tier or priority changed.
     static func touched(
         _ row: TouchedColumns, at: String, shortExpiry: String, midExpiry: String, index: UInt64,
-        hasLevel3Rules: Bool = false, mayPromote: Bool = true
+        hasLevel3Rules: Bool = false, mayPromote: Bool = true, mayPin: Bool = true
     ) -> (row: TouchedColumns, promotedOrRaised: Bool) {
         var after = row
         var changed = false
@@ -187,6 +187,7 @@ enum TouchRule {
             if !hasLevel3Rules { after.version = index }
             changed = true
         }
+        let priorityMax = RememberCommand.pinnedPriority - (mayPin ? 0 : 1)
         if after.accessCount % priorityBumpEvery == 0 && after.priority < priorityMax {
             after.priority += 1
             changed = true

@@ -151,15 +151,31 @@ extension ApplyContext {
         if meta.has(.policyEnforcement) {
             updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller)
         }
+        return .updated(try finish(command, updated, over: existing, isExpiryExplicit: isExpiryExplicit))
+    }
+
+    /// Dates and writes a memory that has the fields of an update.
+    private func finish(
+        _ command: UpdateCommand, _ changed: Memory, over existing: MemoryRow, isExpiryExplicit: Bool
+    ) throws(StoreError) -> Memory {
+        var updated = changed
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
         if meta.has(.historyFixes), !isReverting, !command.restates { updated.keepDate(of: existing.memory) }
+        noteSharing(
+            of: &updated, over: existing.memory,
+            isConfirmed: command.restates || updated.priority > existing.memory.priority)
         updated.version = version
         updated = try sealed(updated, over: existing.memory)
-        try write(updated, over: existing)
+        try takeBackLinks(of: updated.id, at: command.at)
+        if command.rewrites(existing.memory) {
+            try write(current: &updated, over: existing, at: command.at, setsExpiry: isExpiryExplicit)
+        } else {
+            try write(updated, over: existing)
+        }
         if !updated.namespace.hasSameBytes(as: existing.memory.namespace) { try detachArchivedText(from: updated) }
         // This follows the write, whose change records whether the earlier expiry was explicit.
         if isExpiryExplicit { try recordExplicitExpiry(updated) }
-        return .updated(updated)
+        return updated
     }
 
     /// Sets the fields that an ordinary update cannot take back.

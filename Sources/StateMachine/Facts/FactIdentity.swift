@@ -1,0 +1,120 @@
+// Decides whether two memories are the same fact: they have the same namespace, text and details.
+
+import JSON
+
+/// The tags and metadata by which a caller tells equal texts apart, such as those of two users.
+public struct FactDetails: Equatable, Sendable {
+    /// The members that Mneme sets, or that have an effect of their own.
+    private static let reservedKeys: Set = [
+        "agent_id", Authorship.writerKey, "imported_from_agent_id", "consolidated_from_agents", "derived_from",
+        "derived_title", "message_title", "original_source", "governance", "scope",
+    ]
+
+    /// The caller's own members.
+    public let metadata: JSONObject
+    private let tags: Set<[UInt8]>
+    private let scope: JSONValue?
+
+    public init(metadata all: JSONObject, tags: [String]) {
+        let own = all.members.filter { member in
+            !Self.reservedKeys.contains(member.key) && !(member.key == "kind" && member.value == "entity")
+                && !["mined_", "mneme_"].contains { member.key.utf8.starts(with: $0.utf8) }
+        }
+        metadata = JSONObject(own.map { ($0.key, $0.value) })
+        self.tags = Set(tags.map { Array($0.utf8) })
+        scope = all["scope"]
+    }
+
+    public init(_ memory: Memory) { self.init(metadata: memory.metadataObject, tags: memory.tags) }
+
+    /// Whether a member has different values in the two, so that they may be about different users.
+    public func contradicts(_ other: Self) -> Bool {
+        metadata.members.contains { other.metadata[$0.key] ?? $0.value != $0.value }
+    }
+}
+
+extension Memory {
+    /// The details as feature level 13 compares them, or nil if there are none. Stored titles have their hash.
+    fileprivate var hashedDetails: [UInt8]? {
+        let assigned = ["agent_id", "derived_title", Authorship.writerKey, MemorySignature.metadataKey]
+        let own = metadataObject.members.filter {
+            !assigned.contains($0.key) && !$0.key.utf8.starts(with: "mneme_".utf8)
+        }
+        if own.isEmpty, tags.isEmpty { return nil }
+        let sortedTags = tags.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        return Array((JSONObject(own.map { ($0.key, $0.value) }).text + TagsText.encode(sortedTags)).utf8)
+    }
+}
+
+extension ApplyContext {
+    /// The numbers that are appended to a title that is in use. The id is appended if those titles are in use too.
+    private static let titleNumbers = 2...9
+    /// How long after `remember` a correction to that text counts as its second step.
+    private static let followUpSeconds: Int64 = 600
+    private static let followUpCandidatesMax = 64
+
+    /// Finds the current memory of a fact. The title of a text with details ends with their hash, so that any number
+    /// of users can have the same text in one namespace.
+    func lookUp(textAndDetailsOf store: StoreCommand) throws(StoreError) -> (known: Memory?, freeTitle: String?) {
+        let sent = store.memory(version: 0)
+        let hashed = meta.has(.historyFixes) ? sent.hashedDetails : nil
+        func matches(_ memory: Memory) -> Bool {
+            if meta.has(.detailsSeparateFacts) { return FactDetails(memory) == FactDetails(sent) }
+            return hashed == nil || memory.hashedDetails == hashed
+        }
+        // A correction has the plain title.
+        let plain = try lookUp(textOf: store, where: matches)
+        guard plain.known == nil, let hashed else { return plain }
+        var detailed = store
+        detailed.title += " #" + hexadecimal(SHA256Digest.of(hashed).prefix(6))
+        return try lookUp(textOf: detailed, where: matches)
+    }
+
+    /// Finds the memory that a correction reuses: a permanent one of the same fact, or else the text that the caller
+    /// has just remembered, after the corrected one, if its details do not contradict. That keeps its lifetime, so it
+    /// is not used for a correction that is explicitly permanent.
+    func memory(reusedBy correction: StoreCommand, of id: String) throws(StoreError) -> Memory? {
+        var known = try lookUp(textAndDetailsOf: correction).known
+        if known == nil, !meta.has(.correctionReusesOwnText) { known = try lookUp(textOf: correction).known }
+        if let known, known.expiresAt == nil { return known }
+        guard meta.has(.correctionReusesOwnText), let now = Timestamp.parse(correction.at) else { return nil }
+        let recently = Timestamp.text(nanoseconds: Timestamp.adding(seconds: -Self.followUpSeconds, to: now))
+        let since = max(recently, try memory(id: id)?.memory.createdAt ?? recently)
+        let isPermanent = correction.expiresAt == nil && options.hasExplicitExpiry(of: correction.id)
+        let details = FactDetails(correction.memory(version: 0))
+        // The range has the title, and the title with any suffix that begins with ` #` or ` (`.
+        let ids = try rows(
+            """
+            SELECT id FROM memories INDEXED BY memories_title WHERE namespace = ?1 AND title >= ?2 AND title < ?2 || ' )'
+            AND updated_at >= ?3 AND content = ?4 ORDER BY updated_at DESC, id LIMIT \(Self.followUpCandidatesMax)
+            """, [correction.namespace, correction.title, since, correction.content].map { .text($0) }
+        ) { $0.text(0) }
+        for id in ids {
+            guard let memory = try visibleMemory(id: id)?.memory, memory.hasSoleWriter(callerName),
+                isPermanent ? memory.expiresAt == nil : memory.expiresAfter(correction.at),
+                !FactDetails(memory).contradicts(details),
+                try successors(of: memory, at: correction.at).isEmpty
+            else { continue }
+            return memory
+        }
+        return nil
+    }
+
+    /// Looks under a derived title and its numbered forms for a current, visible memory with the same text.
+    /// - Returns: that memory, or else the first of the titles that is free.
+    private func lookUp(
+        textOf store: StoreCommand, where matches: (Memory) -> Bool = { _ in true }
+    ) throws(StoreError) -> (known: Memory?, freeTitle: String?) {
+        var freeTitle: String?
+        for suffix in [""] + Self.titleNumbers.map({ " (\($0))" }) + [" (\(store.id))"] {
+            guard let holder = try titleHolder(store.namespace, store.title + suffix, at: store.at) else {
+                freeTitle = freeTitle ?? store.title + suffix
+                continue
+            }
+            var chains = try SuccessorChains(database, visibility: VisibilityScope(), now: store.at)
+            let current = try visibleMemory(id: chains.chain(after: holder).last?.id ?? holder.id)?.memory
+            if let current, current.content.hasSameBytes(as: store.content), matches(current) { return (current, nil) }
+        }
+        return (nil, freeTitle)
+    }
+}

@@ -1,0 +1,24 @@
+/// Names each rule of apply from feature level 14 on, so that a check such as `meta.has(.recallNeverPins)` says what it
+/// guards. A released rule keeps its step.
+typealias ApplyRule = SchemaStep
+
+extension ApplyRule {
+    /// Recalls raise a priority only to one below that of a pin.
+    static let recallNeverPins = facts
+    /// A text without metadata and tags is not the same fact as that text with them.
+    static let detailsSeparateFacts = facts
+    /// A correction adds details only to a memory that its writer has just remembered.
+    static let correctionReusesOwnText = facts
+    /// Only a memory's sole writer shortens its lifetime by repeating its text.
+    static let onlyWriterShortensLifetime = facts
+    /// A superseded memory that gets a new text supersedes its successor.
+    static let newTextIsCurrent = facts
+    /// Among several successors the newest link wins, also if it leads through an archived memory.
+    static let newestLinkWinsThroughArchive = facts
+    /// A revert takes back the `supersedes` links that the later writes of its memory made.
+    static let revertTakesBackLinks = facts
+    /// A revert never puts a text into another namespace than the one that had it.
+    static let revertNeedsOwnNamespace = facts
+    /// The purge of a live memory's earlier text is marked, so that watchers do not take it for a removal.
+    static let purgeMarksEarlierText = facts
+}

@@ -1,0 +1,40 @@
+import Testing
+
+/// Commands that move, resolve, list and forget corrected facts.
+struct FactCommandTests {
+    @Test(arguments: ["", "$c"]) func `a chain of corrections moves whole, also without its middle`(
+        ids: String
+    ) async throws {
+        try await HookMemoryTests().shell(
+            """
+            mneme remember Alpha
+            mneme correct $(holder Alpha) Beta
+            mneme correct $(holder Beta) Gamma
+            c=$(holder Gamma)
+            says 'they were in shop' mneme forget --pattern Beta
+            mneme project move shop billing \(ids) | grep 'moved 2'
+            env -u NO_COLOR TERM=xterm script -qec "'$executable' list -n billing" /dev/null | grep "corrected by ${c:0:8}"
+            """)
+    }
+
+    @Test func `resolve warns of a winner that expires first`() async throws {
+        try await HookMemoryTests().shell(
+            """
+            mneme remember Alpha
+            mneme store -T Beta -c Beta
+            says 'mneme promote' mneme resolve $(holder Beta) $(holder Alpha)
+            """)
+    }
+
+    @Test func `a legacy key that is not valid stops the server, and a misplaced one is reported`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            ln -s "$executable" ai-memory
+            mkdir -p ~/.config/ai-memory
+            printf '[ttl]\napi_key = "secret"\n' > ~/.config/ai-memory/config.toml
+            says 'api_key must come before' ./ai-memory list
+            echo 'api_key = secret' > ~/.config/ai-memory/config.toml
+            fails 'write the key' env -u MNEME_ENDPOINTS timeout 20 ./ai-memory serve --port 0
+            """#)
+    }
+}
