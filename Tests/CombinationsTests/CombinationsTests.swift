@@ -34,6 +34,13 @@ struct CombinationsTests {
         #expect(!campaign.unexercised.contains("place"))
     }
 
+    @Test func `the properties of facts fail under the rules of feature level 13`() async throws {
+        var campaign = try await CombinationCampaign()
+        campaign.level = 13
+        for seed: UInt64 in [7, 18, 47] { try await campaign.run(seed: seed) }
+        #expect(campaign.failures.map { $0.heading.prefix(1) } == ["6", "7", "8"])
+    }
+
     @Test func `a leak is found and shrunk to a few steps`() async throws {
         var campaign = try await CombinationCampaign(on: LeakingStore.self)
         for seed in UInt64(1)...3 { try await campaign.run(seed: seed) }

@@ -20,6 +20,16 @@ public struct CombinationCampaign {
     public private(set) var unexercised: Set<String>
     private let store: any StoreUnderTest.Type
     private let reads: ReadTable
+    private let tally = Tally()
+    /// An earlier feature level, whose corrected faults show that the properties can fail.
+    public var level: UInt16?
+
+    /// How often each exemption was used, and the share of a fleet's answers that was compared.
+    public var coverage: [String] { tally.lines }
+
+    private func newRun() async throws -> Run {
+        try await SingleStore.level.withValue(level ?? SingleStore.level.get()) { try await Run(on: store) }
+    }
 
     /// - Parameter onFleet: Whether to use three shards, with moves between the steps.
     public init(onFleet: Bool = false) async throws {
@@ -35,9 +45,13 @@ public struct CombinationCampaign {
 
     /// Runs one sequence up to its first violation.
     public mutating func run(seed: UInt64) async throws {
-        let run = try await Run(on: store)
+        let run = try await newRun()
         defer { unexercised.subtract(run.exercised) }
-        do { try await Generator(seed: seed, for: run).generate(reading: reads) } catch let violation as Violation {
+        do {
+            try await Tally.current.withValue(tally) { [reads] in
+                try await Generator(seed: seed, for: run).generate(reading: reads)
+            }
+        } catch let violation as Violation {
             guard let index = failures.firstIndex(where: { $0.violation.kind == violation.kind }) else {
                 return failures.append(Failure(seeds: [seed], violation: violation, steps: run.steps))
             }
@@ -53,7 +67,7 @@ public struct CombinationCampaign {
     public func shrink(_ failure: Failure) async throws -> Failure {
         var best = failure
         func attempt(_ steps: [Step]) async throws {
-            let run = try await Run(on: store)
+            let run = try await newRun()
             do { for step in steps { try await run.perform(step) } } catch let violation as Violation {
                 if violation.kind == failure.violation.kind { (best.violation, best.steps) = (violation, run.steps) }
             }

@@ -1,25 +1,29 @@
 import JSON
 
-/// Every exception to the five properties. Each is intended, and names the page of the manual that says so.
+/// Every exception to the properties. Each is intended, and names the page of the manual that says so.
 enum Exemptions {
     // MARK: Keys
 
     /// A key sees the standards that its namespaces inherit, wherever they are stored (permissions.md).
     static func inherits(_ agent: Agent, standardOf name: String) -> Bool {
-        Agent.namespaces.contains { agent.may("read", in: $0) && (name.covers($0) || $0.hasPrefix(name + "/")) }
+        Tally.use(
+            Agent.namespaces.contains { agent.may("read", in: $0) && (name.covers($0) || $0.hasPrefix(name + "/")) })
     }
 
     /// A recall may extend a default expiry, even with a key that only reads (policies.md).
     static func onlyExtends(_ id: String, _ change: Transition) -> Bool {
         guard change.isRecall, let old = change.before.live[id], let new = change.after.live[id] else { return false }
-        return new.expiry != nil && old.fields["explicit_expiry"] == nil
-            && old.fields.adding("expires_at", new.fields["expires_at"]) == new.fields
+        return Tally.use(
+            new.expiry != nil && old.fields["explicit_expiry"] == nil
+                && old.fields.adding("expires_at", new.fields["expires_at"]) == new.fields)
     }
 
     // MARK: Erasure
 
-    /// An erasure does not reach a text that a client has also sent in another write (history.md). Only titles are.
-    static func isAlsoAnotherText(timesSent: Int) -> Bool { timesSent > 1 }
+    /// An erasure does not reach a text that a client has also sent in another write (history.md).
+    static func isAlsoAnotherText(timesSent: Int) -> Bool {
+        Tally.use(timesSent > 1)
+    }
 
     // MARK: Undo
 
@@ -36,37 +40,57 @@ enum Exemptions {
 
     /// The removal of a link by itself is counted, but not undone (history.md).
     static func isNotUndone(_ link: Link, after changes: [Transition]) -> Bool {
-        changes.contains { $0.editedLinks.contains(link) }
+        Tally.use(changes.contains { $0.editedLinks.contains(link) })
     }
 
-    /// In a fleet, the plan warns of a namespace or link that cannot come back from another shard (history.md).
-    static func isAnnounced(_ loss: String, by warning: String) -> Bool { warning.contains(loss) }
+    /// In a fleet, the plan warns of a link that cannot come back from another shard (history.md).
+    static func announcesLostLink(_ warning: String) -> Bool {
+        Tally.use(warning.contains("link"))
+    }
+
+    // MARK: Facts
+
+    /// A user restores a replaced text by changing a link of its chain, or by taking a member of the chain to another
+    /// namespace or back to an earlier version (memories.md).
+    static func restoresReplacedText(_ change: Transition, chain: Set<String>) -> Bool {
+        let isEdit = ["move", "revert", "undo", "restore", "import", "approve", "consolidate"].contains(change.name)
+        return Tally.use(
+            change.editedLinks.contains { chain.contains($0.source) || chain.contains($0.target) }
+                || (isEdit && change.changedIDs.contains(where: chain.contains)))
+    }
 
     // MARK: Policies
 
     /// An approval is what a policy asks for (policies.md), and an erasure overrides policies (history.md).
-    static func overridesPolicies(_ change: Transition) -> Bool { ["approve", "erase"].contains(change.name) }
+    static func overridesPolicies(_ change: Transition) -> Bool {
+        Tally.use(["approve", "erase"].contains(change.name))
+    }
 
     /// The owners of a policy could lift it anyway (policies.md).
     static func owns(_ agent: Agent, _ policy: Policy) -> Bool {
-        policy.owners.contains(agent.rawValue) || policy.levels["approver"]?.string("agent") == agent.rawValue
+        Tally.use(
+            policy.owners.contains(agent.rawValue) || policy.levels["approver"]?.string("agent") == agent.rawValue)
     }
 
     /// Setting only a policy needs no level of the subtrees around it, although it stores a placeholder (policies.md).
     static func isPlaceholder(_ row: Row, _ change: Transition) -> Bool {
-        change.name == "policy" && row.markers.isEmpty
+        Tally.use(change.name == "policy" && row.markers.isEmpty)
     }
 
     /// A new memory may be permanent without `promote`, also if it takes the id of one that has ended (policies.md).
     static func isNewMemory(_ id: String, _ change: Transition) -> Bool {
-        change.before.live[id] == nil && ["store", "import"].contains(change.name)
+        Tally.use(change.before.live[id] == nil && ["store", "import"].contains(change.name))
     }
 
     /// Policies apply only to `supersedes` links within one namespace (policies.md).
     static func isUngoverned(_ link: Link, in contents: Contents) -> Bool {
-        link.relation != "supersedes" || contents.live[link.source]?.namespace != contents.live[link.target]?.namespace
+        Tally.use(
+            link.relation != "supersedes"
+                || contents.live[link.source]?.namespace != contents.live[link.target]?.namespace)
     }
 
     /// Only a change of another author's memory needs `delete`, and some memories have no author (policies.md).
-    static func needsOnlyWrite(_ agent: Agent, toChange row: Row) -> Bool { ["", agent.rawValue].contains(row.author) }
+    static func needsOnlyWrite(_ agent: Agent, toChange row: Row) -> Bool {
+        Tally.use(["", agent.rawValue].contains(row.author))
+    }
 }

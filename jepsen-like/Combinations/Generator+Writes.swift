@@ -9,8 +9,8 @@ enum Operation: String, CaseIterable {
     var weight: Int {
         switch self {
         case .approve: 12
-        case .update, .move, .revert, .undo, .policy: 6
-        case .store, .correct, .link, .unlink, .delete, .archive, .restore, .import: 3
+        case .update, .move, .revert, .undo, .policy, .remember, .correct: 6
+        case .store, .recall, .link, .unlink, .delete, .archive, .restore, .import: 3
         case .consolidate, .purge, .wait, .records: 2
         default: 1
         }
@@ -25,11 +25,47 @@ extension Generator {
         ]
         if needsLive.contains(operation), contents.live[id] == nil, !oneIn(8) { return nil }
         let other = any(contents.memories.filter { $0.id != id })?.id
-        return drawEdit(with: other) ?? drawRemovalOrReturn(with: other) ?? drawAdministration()
+        let action = drawFact() ?? drawEdit(with: other) ?? drawRemovalOrReturn(with: other) ?? drawAdministration()
+        let retried: [Operation] = [.store, .remember, .correct, .update, .promote, .delete]
+        if case .write(let request) = action, retried.contains(operation), oneIn(5) { return .retriedWrite(request) }
+        return action
     }
 
     private var name: String { operation.rawValue }
     private var path: String { "/api/v1/memories/\(id)" }
+
+    private func drawFact() -> Step.Action? {
+        switch operation {
+        case .remember where oneIn(3):
+            return .write(
+                Request(name, tool: "remember", ["text": fact(), "namespace": namespace(), "pin": .bool(oneIn(2))]))
+        case .remember:
+            let body: JSONValue = ["content": fact(), "namespace": namespace()]
+            let metadata: JSONValue? = oneIn(2) ? ["user": pick(["u1", "u2"])] : nil
+            return write(
+                "POST", "/api/v2/remember", body.adding("metadata", metadata).adding("ttl_secs", oneIn(3) ? 600 : nil))
+        case .correct:
+            let given = oneIn(3) ? String(id.prefix(8)) : id
+            if oneIn(2) { return write("POST", "/api/v2/memories/\(given)/correct", ["content": fact()]) }
+            if oneIn(2) { return .write(Request(name, tool: "correct", ["id": .string(given), "text": fact()])) }
+            return .write(
+                Request(
+                    name, tool: "remember", ["replaces": .string(given), "text": fact(), "namespace": .string(home)]))
+        case .recall where oneIn(2):
+            let words = contents.live[id]?.fields.string("content").suffix(7) ?? "note"
+            return .recallOften(Request(name, "POST", "/api/v1/recall", ["context": .string(String(words))]))
+        case .recall: return write("POST", "/api/v1/recall", ["context": "note"], tool: "memory_recall")
+        default: return nil
+        }
+    }
+
+    /// Returns a new text, which may be a rule, or one that the agent has seen remembered.
+    private func fact() -> JSONValue {
+        let remembered = contents.memories.filter {
+            $0.fields["metadata"]?["derived_title"] != nil && agent.may("read", in: $0.namespace)
+        }
+        return (oneIn(2) ? any(remembered)?.fields["content"] : nil) ?? marker(after: pick(["note ", "note never "]))
+    }
 
     private func drawEdit(with other: String?) -> Step.Action? {
         switch operation {
@@ -38,7 +74,6 @@ extension Generator {
             return oneIn(6)
                 ? write("POST", "/api/v1/memories/bulk", [body])
                 : write("POST", "/api/v1/memories", body, tool: "memory_store")
-        case .remember: return write("POST", "/api/v2/remember", ["content": text(), "namespace": namespace()])
         case .entity:
             let body: JSONValue = ["canonical_name": title(), "namespace": namespace(), "aliases": [marker()]]
             return write("POST", "/api/v1/entities", body, tool: "memory_entity_register")
@@ -53,9 +88,6 @@ extension Generator {
                 "namespace", .string(pick(Agent.namespaces.filter { $0 != home })))
             if !oneIn(4) { agent = .eve }
             return write("PUT", path, body, tool: "memory_update", id: id)
-        case .correct:
-            if oneIn(3) { return .write(Request(name, tool: "correct", ["id": .string(id), "text": text()])) }
-            return write("POST", "/api/v2/memories/\(id)/correct", ["content": text()])
         case .consolidate:
             guard let other else { return nil }
             let body: JSONValue = [
@@ -76,7 +108,6 @@ extension Generator {
                 ? write("DELETE", "/api/v1/links", link)
                 : write("POST", "/api/v1/kg/invalidate", link, tool: "memory_kg_invalidate")
         case .records: return write("POST", "/api/v2/write", ["steps": [recordStep()]])
-        case .recall: return write("POST", "/api/v1/recall", ["context": "note"], tool: "memory_recall")
         default: return nil
         }
     }
@@ -182,7 +213,8 @@ extension Generator {
 
     private func memory() -> JSONValue {
         let fields: JSONValue = ["title": title(), "content": text(), "namespace": namespace(), "tier": tier()]
-        return oneIn(2) ? fields : fields.adding("tags", [marker()]).adding("metadata", ["note": marker()])
+        return oneIn(2)
+            ? fields : fields.adding("tags", [marker()]).adding("metadata", ["note": marker()]).adding("priority", 9)
     }
 
     private func edit() -> JSONValue {
@@ -190,7 +222,7 @@ extension Generator {
         case 0: ["title": title()]
         case 1: ["tier": tier()]
         case 2: ["expires_at": time(inSeconds: pick([300, 900_000]))]
-        case 3: ["tags": [marker()], "metadata": ["note": marker()], "priority": 8]
+        case 3: ["tags": [marker()], "metadata": ["note": marker()], "priority": 9]
         default: ["content": text()]
         }
     }

@@ -22,6 +22,7 @@ final class Run {
     /// How many writes have sent each marker.
     var timesSent: [Marker: Int] = [:]
     var erased: Set<Marker> = []
+    var facts = Facts()
 
     init(on type: any StoreUnderTest.Type) async throws { connection = try await Connection(to: type) }
 
@@ -34,6 +35,20 @@ final class Run {
             // A recall counts accesses, which can extend and promote memories.
             if request.name.contains("recall") { try await observe("recall", by: step.agent) }
         case .write(let request): try await write(request, by: step.agent)
+        case .retriedWrite(let request):
+            let keyed = request.with("idempotency-key", "key-\(transitions.count)")
+            guard try await Answer(write(request, by: step.agent)).isAccepted else { return }
+            let before = contents
+            let retry = try await Answer(send(keyed, by: step.agent))
+            try await observe(request.name, by: step.agent)
+            guard retry.isAccepted, contents == before else {
+                throw Violation("a retry of \(request.name) fails or writes again", retry.document.text)
+            }
+        case .recallOften(let request):
+            try await requireSameStart {
+                for _ in 0..<10 { _ = try await send(request, by: step.agent) }
+                try await observe("recall", by: step.agent)
+            }
         case .removal(let dryRun, let request):
             let protected = request.name == "purge" ? try await earlierTexts(protectedFrom: step.agent) : []
             try await remove(request, after: dryRun, by: step.agent)
@@ -89,12 +104,15 @@ final class Run {
         }
         let approved =
             request.name == "approve" ? contents.requests.first { "\(request)".contains($0.string("id")) } : nil
-        try await observe(request.name, by: approved.flatMap { Agent(rawValue: $0.string("requested_by")) } ?? agent)
+        let author = approved.flatMap { Agent(rawValue: $0.string("requested_by")) } ?? agent
+        try await observe(request.name, by: author, sent: approved?["payload"] ?? request.arguments)
+        try checkAcknowledgedText(of: request, reply)
         try check(reply, to: request, by: agent)
         return reply
     }
 
-    private func observe(_ name: String, by agent: Agent?) async throws {
+    /// - Parameter sent: the arguments of the write, or of the request that it approves.
+    private func observe(_ name: String, by agent: Agent?, sent: JSONValue = [:]) async throws {
         let after = Contents(
             export: try await connection.require(.export), rules: rules)
         let change = Transition(
@@ -108,6 +126,7 @@ final class Run {
             try checkKey(of: agent, change, added: added)
             try checkPolicies(for: agent, change)
         }
+        try await checkFacts(change, sent: sent)
         trackMarkers(change, added: added)
         contents = after
         lastLive.merge(after.live) { $1 }

@@ -47,6 +47,10 @@ struct Step: CustomStringConvertible {
     enum Action {
         case read(Request)
         case write(Request)
+        /// Sends a write twice with one idempotency key.
+        case retriedWrite(Request)
+        /// Recalls often enough to raise priorities.
+        case recallOften(Request)
         case removal(dryRun: Request, Request)
         /// Reverts to the version at this position in the history, newest first.
         case revert(id: String, position: Int)

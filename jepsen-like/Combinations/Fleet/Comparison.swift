@@ -5,6 +5,8 @@ struct Answer {
     var status: Int
     var document: JSONValue
 
+    /// Whether the request was done or queued.
+    var isAccepted: Bool { status < 300 && document["error"] == nil }
     var markers: Set<Marker> { Marker.all(in: document.encoded()) }
     /// The number of memories, or for a tool that answers in text, of lines with a memory's text.
     var hits: Int {

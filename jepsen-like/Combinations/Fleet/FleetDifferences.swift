@@ -11,7 +11,9 @@ enum FleetDifferences {
     ]
 
     /// These answers describe one shard, or positions in its log (fleet-routing.md).
-    static func describesNode(_ request: Request) -> Bool { nodeReads.contains(request.name) }
+    static func describesNode(_ request: Request) -> Bool {
+        Tally.use(nodeReads.contains(request.name))
+    }
 
     /// A client repeats these for each shard (fleet-routing.md).
     static func isForEachShard(_ request: Request) -> Bool {
@@ -24,7 +26,10 @@ enum FleetDifferences {
 
     /// An undo skips a memory that it could only bring back on another shard (fleet-routing.md).
     static func skipsForeignNamespace(_ plan: Answer) -> Bool {
-        plan.document.list("steps").contains { $0["reason"] == "its earlier namespace is moving, or on another shard" }
+        Tally.use(
+            plan.document.list("steps").contains {
+                $0["reason"] == "its earlier namespace is moving, or on another shard"
+            })
     }
 
     /// The refusals of fleet-routing.md, each only for the requests that can get it.
@@ -38,7 +43,7 @@ enum FleetDifferences {
         }
         let spansShards = error.contains("involves the shards") || error.contains("concerns the shards")
         switch request.name {
-        case "link", "consolidate", "move", "copy", "records": return spansShards
+        case "link", "consolidate", "move", "copy", "records", "revert": return spansShards
         case "policy": return spansShards || error.contains("spans the shards")
         case "import":
             return spansShards || error.contains("change or erase it there") || error.contains("it is on the shard")
@@ -66,8 +71,8 @@ enum FleetDifferences {
     /// Whether the two stores may have different contents from now on.
     static func changesContents(_ answer: Answer, of request: Request, from expected: Answer) -> Bool {
         switch request.name {
-        // A revert cannot bring back a namespace or a link of another shard (history.md).
-        case "revert", "undo": return answer.document["warning"] != nil
+        // A revert cannot bring back a link of another shard (history.md).
+        case "revert", "undo": return answer.document.string("warning").contains("link")
         // Other scores can fill a page with other memories, which are then touched.
         default:
             return isRanked(request) && answer.hits >= 5 && answer.hits == expected.hits

@@ -44,7 +44,10 @@ final class FleetStore: StoreUnderTest {
     private let draws = Draws()
 
     init(options: OperationOptions) throws {
-        reference = try SingleStore(options: draws.options(options, for: "reference"))
+        // `FleetDifferences` describes only the newest level.
+        if SingleStore.level.get() == FeatureLevel.max {
+            reference = try SingleStore(options: draws.options(options, for: "reference"))
+        }
         shards = try Shards { [draws] in draws.options(options, for: $0) }
     }
 
@@ -57,25 +60,39 @@ final class FleetStore: StoreUnderTest {
         draws.state.withLock { $0 = ([], [:]) }
         if FleetDifferences.passesOverMovingRows(request) { try await shards.finishMove() }
         let reply = FleetDifferences.isForEachShard(request) ? try await sendToEach(request) : try await route(request)
-        guard let reference, !FleetDifferences.describesNode(request) else { return reply }
+        let isCompared = try await compare(reply, to: request)
+        // The run's own reads after each write would hide how many of the drawn requests are left out.
+        if !["export", "observe"].contains(request.name) { Tally.countAnswer(isCompared: isCompared) }
+        return reply
+    }
+
+    /// - Returns: false if an exemption applies.
+    private func compare(_ reply: Reply, to request: Request) async throws -> Bool {
+        guard let reference, !FleetDifferences.describesNode(request) else { return false }
         let answer = try Answer(reply)
-        if FleetDifferences.isRefusal(answer, of: request) { return reply }
+        if Tally.use(FleetDifferences.isRefusal(answer, of: request), "isRefusal") {
+            if try await involvesOneShard(request, on: reference) {
+                throw Violation("fleet: \(request.name) is refused within one shard", reply.text)
+            }
+            return false
+        }
         let expected = try await Answer(reference.send(comparison.withReferenceVersions(request)))
-        if try reusesForeignID(request) && answer.status == 200
-            || FleetDifferences.changesContents(answer, of: request, from: expected)
+        if try Tally.use(reusesForeignID(request) && answer.status == 200, "reusesForeignID")
+            || Tally.use(FleetDifferences.changesContents(answer, of: request, from: expected), "changesContents")
         {
             self.reference = nil
-        } else if !FleetDifferences.isBeyondGrants(answer, of: request, expected) {
-            do { try comparison.require(answer, toEqual: expected, for: request) } catch {
-                let crossesShards = try await revertsAcrossShards(request, expected, on: reference)
-                let lacksEntity = try await refusesAliasOfRemovedMemory(request, answer, on: reference)
-                guard crossesShards || lacksEntity || FleetDifferences.skipsForeignNamespace(answer) else {
-                    throw error
-                }
-                self.reference = nil
-            }
+            return false
         }
-        return reply
+        if Tally.use(FleetDifferences.isBeyondGrants(answer, of: request, expected), "isBeyondGrants") { return false }
+        do { try comparison.require(answer, toEqual: expected, for: request) } catch {
+            // Only the steps of the fleet's plan are executed, so the contents stay equal.
+            if FleetDifferences.skipsForeignNamespace(answer) { return false }
+            let lacksEntity = try await refusesAliasOfRemovedMemory(request, answer, on: reference)
+            guard Tally.use(lacksEntity, "refusesAliasOfRemovedMemory") else { throw error }
+            self.reference = nil
+            return false
+        }
+        return true
     }
 
     /// An import does not know of a memory that was removed on another shard, with all its texts (fleet-routing.md).
@@ -102,18 +119,17 @@ final class FleetStore: StoreUnderTest {
         return try await reference.send(get.with("x-api-key", Agent.root.secret)).status == 404
     }
 
-    /// Such a revert stays in the present namespace (fleet-routing.md), where other policies and titles apply.
-    private func revertsAcrossShards(
-        _ request: Request, _ expected: Answer, on reference: SingleStore
-    ) async throws -> Bool {
-        let planned = request.name == "planUndo" ? expected.document.list("steps").map { $0.string("id") } : []
-        for id in request.revertedID.map({ [$0] }) ?? planned {
-            let history = Request("history", "GET", "/api/v2/memories/\(id)/history").with(
-                "x-api-key", Agent.root.secret)
-            let versions = try await reference.send(history).result()?.list("versions") ?? []
-            if Set(versions.map { shards.map?.owner(of: $0.string("namespace")) }).count > 1 { return true }
+    /// Whether one shard owns the namespaces that a request for memories names, and all that those memories have had.
+    private func involvesOneShard(_ request: Request, on reference: SingleStore) async throws -> Bool {
+        guard ["link", "consolidate", "move", "copy", "revert"].contains(request.name) else { return false }
+        var namespaces = ["namespace", "to_namespace"].compactMap { request.arguments[$0]?.stringValue }
+        for id in request.description.matches(of: /[0-9a-f]{8}-[0-9a-f-]{27}/) {
+            let history = Request("history", "GET", "/api/v2/memories/\(id.output)/history")
+            let found = try await reference.send(history.with("x-api-key", Agent.root.secret)).result()
+            guard let versions = found?.list("versions"), !versions.isEmpty else { return false }
+            namespaces += versions.map { $0.string("namespace") }
         }
-        return false
+        return Set(namespaces.map { shards.map?.owner(of: $0) }).count == 1
     }
 
     private func route(_ request: Request) async throws -> Reply {

@@ -29,8 +29,8 @@ extension Run {
             }
             let later = period.filter { $0.step >= earliest.step }
             let warning = plan.first { $0.string("id") == id }?.string("warning") ?? ""
-            try compare(id, with: earliest.before.live[id], after: later, warning: warning)
-            if !Exemptions.isAnnounced("link", by: warning) {
+            try compare(id, with: earliest.before.live[id], after: later)
+            if !Exemptions.announcesLostLink(warning) {
                 try checkLinks(of: id, in: earliest.before, since: later, agent)
             }
         }
@@ -57,7 +57,7 @@ extension Run {
         return skipped
     }
 
-    private func compare(_ id: String, with expected: Row?, after changes: [Transition], warning: String) throws {
+    private func compare(_ id: String, with expected: Row?, after changes: [Transition]) throws {
         let found = contents.live[id]
         let detail = "expected \(expected?.fields.text ?? "nothing"), found \(found?.fields.text ?? "nothing")"
         guard let expected, let found else {
@@ -67,7 +67,7 @@ extension Run {
         }
         let exempt =
             Exemptions.fieldsNotUndone(of: expected, after: changes, now: connection.time())
-            + ["namespace"].filter { Exemptions.isAnnounced($0, by: warning) }
+        Tally.use(!found.differences(from: expected, in: exempt).isEmpty, "fieldsNotUndone")
         if let field = found.differences(from: expected, in: Self.restoredFields).first(where: { !exempt.contains($0) })
         {
             throw Violation("3: undo does not restore \(field)", detail)
