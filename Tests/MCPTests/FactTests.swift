@@ -175,6 +175,17 @@ struct FactTests {
         #expect(await listed() == ["50"])
     }
 
+    @Test func `an erasure names the correction of a summary that was purged`() async throws {
+        let sources = try await [store("One", ",'tags':['secret']"), store("Two", titled: "U")]
+        let body = "{'ids':\(JSONValue.strings(sources).text),'title':'S','summary':'Both','namespace':'n'}"
+        let summary = try await id(send("POST consolidate", body))
+        let correction = try await id(correct(summary, "New"))
+        try await send("POST archive", "{'ids':['\(summary)']}")
+        try await send("DELETE archive")
+        let erasure = try await send("POST /api/v2/memories/\(sources[0])/erase", "{'wait_ms':0}")
+        #expect(erasure["derived"] == .strings([correction]))
+    }
+
     // MARK: Identity
 
     @Test func `a correction reuses neither an earlier text of another user nor an expiring one for ever`() async throws

@@ -51,6 +51,20 @@ extension StoreReader {
             UNION ALL SELECT id, other FROM changes WHERE kind = \(ChangeKind.unlinked.rawValue) AND detail IN \(relations)
             """, []
         ) { children[$0.text(1), default: []].append($0.text(0)) }
+        // A purged summary names nothing, but its entry in the audit log stores one memory and deletes the sources.
+        _ = try database.rows(
+            """
+            SELECT source.id, summary.id FROM (
+                SELECT min(number) AS first, max(number) AS last, max(iif(kind = ?1, id, NULL)) AS id FROM changes
+                WHERE kind IN (?1, ?2) AND coalesce(origin, ?3) = ?3 GROUP BY number >> \(Change.sequenceBits)
+                HAVING sum(kind = ?1) = 1 AND sum(kind = ?2) > 0
+            ) summary JOIN changes source ON source.number BETWEEN first AND last AND source.kind = ?2
+            """,
+            [
+                .count(Int(ChangeKind.stored.rawValue)), .count(Int(ChangeKind.deleted.rawValue)),
+                .text(Change.leftBehind),
+            ]
+        ) { children[$0.text(0), default: []].append($0.text(1)) }
         for table in ["memories", "archive"] {
             _ = try database.rows("SELECT id, metadata FROM \(table) WHERE instr(metadata, 'derived_from')", []) {
                 add($0.text(0), metadata: $0.text(1))

@@ -7,12 +7,14 @@ extension Run {
     func erase(_ id: String) async throws {
         let request = contents.requests.first { $0.string("id") == id && $0["status"] != "approved" }
         let sentWithRequest = Marker.all(in: request?.encoded() ?? []).filter { origins[$0] == nil }
+        // The copy of an expired memory was never live.
+        let ids = Set(lastLive.keys).union(transitions.flatMap { $0.after.archived.map(\.id) }).sorted()
         var (waiting, done) = ([id], Set<String>())
         while let next = waiting.popLast() {
             guard done.insert(next).inserted else { continue }
             let reply = try await write(
                 Request("erase", "POST", "/api/v2/memories/\(next)/erase", ["wait_ms": 0]), by: .root)
-            waiting += lastLive.keys.sorted().filter { reply.text.contains($0) }
+            waiting += ids.filter { reply.text.contains($0) }
         }
         let markers = sentWithRequest.union(origins.filter { done.contains($0.value) }.keys)
         try await requireGone(markers.filter { !Exemptions.isAlsoAnotherText(timesSent: timesSent[$0] ?? 0) })

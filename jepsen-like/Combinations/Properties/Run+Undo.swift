@@ -31,7 +31,10 @@ extension Run {
             let warning = plan.first { $0.string("id") == id }?.string("warning") ?? ""
             try compare(id, with: earliest.before.live[id], after: later)
             if !Exemptions.announcesLostLink(warning) {
-                try checkLinks(of: id, in: earliest.before, since: later, agent)
+                // A link that the agent made earlier in the period is undone too.
+                let own = period.filter { $0.agent == agent && $0.step < earliest.step }
+                    .flatMap { Set($0.after.links).subtracting($0.before.links) }
+                try checkLinks(of: id, in: earliest.before.links.filter { !own.contains($0) }, since: later, agent)
             }
         }
     }
@@ -75,8 +78,8 @@ extension Run {
         if found.markers != expected.markers { throw Violation("3: undo does not restore metadata", detail) }
     }
 
-    private func checkLinks(of id: String, in earlier: Contents, since changes: [Transition], _ agent: Agent) throws {
-        for link in earlier.links where [link.source, link.target].contains(id) && !contents.links.contains(link) {
+    private func checkLinks(of id: String, in earlier: [Link], since changes: [Transition], _ agent: Agent) throws {
+        for link in earlier where [link.source, link.target].contains(id) && !contents.links.contains(link) {
             let ends = [link.source, link.target]
             let isChangedByOthers = changes.contains {
                 $0.agent != agent && $0.changedIDs.contains(where: ends.contains)
