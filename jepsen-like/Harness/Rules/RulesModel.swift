@@ -49,6 +49,9 @@ struct RulesModel {
 
     var corrections: [Link] { links.keys.filter { $0.relation == "supersedes" } }
 
+    /// Whether a new text would make a memory supersede its correction. The model has no chains; `make combinations` does.
+    func wouldChain(rewriting id: String?) -> Bool { corrections.contains { $0.target == id } }
+
     // MARK: Visibility
 
     func canSee(_ caller: Caller, _ note: Memory) -> Bool {

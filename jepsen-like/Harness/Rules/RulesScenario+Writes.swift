@@ -62,6 +62,7 @@ extension RulesScenario {
 
     private mutating func store() async throws(End) {
         var note = randomMemory()
+        if model.wouldChain(rewriting: model.withSameTitle(note)?.id) { return }
         // An approval shifts the expiry by the time spent waiting, which the scenario does not know.
         if model.decision(on: .store(note), caller) != .wait, rng.chance(1, of: 3) { note.expiry = .set(nextExpiry) }
         try await checkReply("store", .store(note), call("POST", "memories", .object(json(note))), done: 201)
@@ -119,7 +120,9 @@ extension RulesScenario {
             return try expect("approve", await call("POST", "pending/\(id)/approve"), status: 403)
         }
         waiting.removeFirst()
-        if target?.state == .collected || (version != nil && version != asked) {
+        if target?.state == .collected || (version != nil && version != asked)
+            || model.wouldChain(rewriting: target?.id)
+        {
             return try expect("reject", await call("POST", "pending/\(id)/reject"), status: 200)
         }
         let reply = try await call("POST", "pending/\(id)/approve")
@@ -148,6 +151,7 @@ extension RulesScenario {
 
     private mutating func storeMany() async throws(End) {
         var note = randomMemory()
+        if model.wouldChain(rewriting: model.withSameTitle(note)?.id) { return }
         if rng.chance(1, of: 2) { note.expiry = .set(nextExpiry) }
         let isAllowed = model.decision(on: .store(note), caller) == .allow
         let reply = try await call("POST", "memories/bulk", [.object(json(note))])
@@ -181,6 +185,7 @@ extension RulesScenario {
         changes.append((.expiry(.over), ["expires_at": Self.longAgo]))
         changes.append((.expiry(.set(nextExpiry)), ["expires_at": .string(UnixSeconds.text(nextExpiry))]))
         let (change, body) = rng.pick(changes)
+        if case .content = change, model.wouldChain(rewriting: id) { return }
         let reply = try await call("PUT", "memories/\(id)", body)
         try expect("update", reply, status: model.update(id, change, caller))
         guard let request = reply.body["pending_id"]?.stringValue else { return }
