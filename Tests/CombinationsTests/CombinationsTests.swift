@@ -29,7 +29,8 @@ struct CombinationsTests {
 
     @Test func `three shards with moves answer as one store does`() async throws {
         var campaign = try await CombinationCampaign(onFleet: true)
-        try await campaign.run(seed: 1)
+        // The second seed reverts a memory on a shard that has it as a hidden row.
+        for seed: UInt64 in [1, 242] { try await campaign.run(seed: seed) }
         for failure in campaign.failures { Issue.record("\(try await campaign.shrink(failure))") }
         #expect(!campaign.unexercised.contains("place"))
     }

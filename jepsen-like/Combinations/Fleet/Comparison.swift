@@ -43,6 +43,7 @@ struct Comparison {
         {
             return
         }
+        if FleetDifferences.differsInRelatedMemories(found, from: expected) { return }
         let kind = "fleet: \(request.name) differs from one store in "
         let both = { "fleet: \(found.document.text)\n    one store: \(expected.document.text)" }
         guard found.status == expected.status else {
@@ -50,6 +51,15 @@ struct Comparison {
         }
         guard let (path, detail) = difference(found.document, expected.document, request) else { return }
         throw Violation(kind + path, request.name == "export" ? detail : both())
+    }
+
+    /// Compares the steps that the fleet's undo plan does not skip.
+    mutating func requireSteps(of found: Answer, toBeIn expected: Answer, for request: Request) throws {
+        for step in found.document.list("steps") where step["action"] != "skip" {
+            let other = expected.document.list("steps").first { $0["id"] == step["id"] }
+            guard let (path, detail) = difference(step, other, request) else { continue }
+            throw Violation("fleet: a step of undo differs from one store in \(path)", detail)
+        }
     }
 
     private mutating func difference(

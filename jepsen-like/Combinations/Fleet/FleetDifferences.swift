@@ -68,6 +68,15 @@ enum FleetDifferences {
         request.name.contains("recall") || request.name.contains("search")
     }
 
+    /// The related memories in a tool's text are ranked too, so only their number must be equal.
+    static func differsInRelatedMemories(_ answer: Answer, from expected: Answer) -> Bool {
+        let lines = [answer, expected].map { ($0.document.stringValue ?? "").split(separator: "\n") }
+        guard lines[0] != lines[1], lines[0].count == lines[1].count,
+            let heading = lines[0].firstIndex(where: { $0.hasPrefix("Related memories.") })
+        else { return false }
+        return Tally.use(lines[0][...heading] == lines[1][...heading])
+    }
+
     /// Whether the two stores may have different contents from now on.
     static func changesContents(_ answer: Answer, of request: Request, from expected: Answer) -> Bool {
         switch request.name {

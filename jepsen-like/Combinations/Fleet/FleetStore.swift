@@ -86,7 +86,10 @@ final class FleetStore: StoreUnderTest {
         if Tally.use(FleetDifferences.isBeyondGrants(answer, of: request, expected), "isBeyondGrants") { return false }
         do { try comparison.require(answer, toEqual: expected, for: request) } catch {
             // Only the steps of the fleet's plan are executed, so the contents stay equal.
-            if FleetDifferences.skipsForeignNamespace(answer) { return false }
+            if FleetDifferences.skipsForeignNamespace(answer) {
+                try comparison.requireSteps(of: answer, toBeIn: expected, for: request)
+                return false
+            }
             let lacksEntity = try await refusesAliasOfRemovedMemory(request, answer, on: reference)
             guard Tally.use(lacksEntity, "refusesAliasOfRemovedMemory") else { throw error }
             self.reference = nil

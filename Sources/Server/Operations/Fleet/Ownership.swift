@@ -132,6 +132,8 @@ extension MemoryOperations {
         guard case .refused(.elsewhere, let owner) = outcome else { return }
         guard caller.routing.routedEpoch != nil, let shardName else { throw .elsewhere(owner) }
         try requireSameEpoch(caller)
+        // Apply may have found the other shard's namespace in a hidden row, which goes when the move ends.
+        if service.fleet()?.hidesRows == true { throw OperationError(.moving) }
         throw .acrossShards([shardName, owner], caller)
     }
 }
