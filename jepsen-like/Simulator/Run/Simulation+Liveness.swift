@@ -26,7 +26,7 @@ extension Simulation {
             core = needed
             clientNodes = core
         }
-        guard waitFor(10 * timeout + 2_000_000_000, { coreLeader(core) != nil }) else {
+        guard waitForLeader(in: core) else {
             return reportStuck("no leader in the core \(core) after ten election timeouts", core)
         }
         if plan.hasWorkload {
@@ -44,6 +44,14 @@ extension Simulation {
             return reportStuck("the core \(core) does not become equal", core)
         }
         checkQuiescence(core)
+    }
+
+    /// Waits ten election timeouts. After terms without a winner, each of them is up to eight times as long.
+    private func waitForLeader(in core: [NodeID]) -> Bool {
+        let wait = 10 * plan.electionTimeoutNanoseconds
+        if waitFor(wait + 2_000_000_000, { coreLeader(core) != nil }) { return true }
+        let hasBackedOff = core.compactMap(cluster.summary).contains { $0.term > $0.last.term.next }
+        return hasBackedOff && waitFor(7 * wait) { coreLeader(core) != nil }
     }
 
     private func waitFor(_ nanoseconds: UInt64, _ holds: () -> Bool) -> Bool {
@@ -89,7 +97,9 @@ extension Simulation {
                 let node = cluster.node(id)
                 return node.configuration?.configuration == configuration ? node.configurationAtNanoseconds : nil
             }.min()
-            if (began ?? 0) < lastWipeNanoseconds + 2 * plan.electionTimeoutNanoseconds { return nil }
+            // A late duplicate of a response looks like a live node.
+            let lastHeard = lastWipeNanoseconds + plan.cluster.network.lateDuplicateNanosecondsMax
+            if (began ?? 0) < lastHeard + 2 * plan.electionTimeoutNanoseconds { return nil }
         }
         return core.sorted()
     }
