@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Without a reranker, recall favours the named speaker, replies and turns near a match, and leaves notes alone.
+/// Recall favours the named speaker, replies and turns near a match, and leaves notes alone.
 @Suite struct ConversationBonusTests {
     private static func hits(
         _ memories: [StoreCommand], _ question: String, change: (inout RecallQuery) -> Void = { _ in }

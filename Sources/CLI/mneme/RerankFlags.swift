@@ -15,8 +15,12 @@ struct RerankFlags: ParsableArguments {
     var rerankModel: String?
     @Option(help: "Number of top candidates to rerank, 1 to 100. (default: 20, or 30 with a budget of 500 ms or more)")
     var rerankCandidates: Int?
-    @Option(help: "Time budget per recall in milliseconds, 1 to 10000; fewer candidates are reranked to meet it.")
-    var rerankBudgetMs = RerankFlags.defaults.budgetMilliseconds
+    @Option(
+        help: """
+            Time budget per recall in milliseconds, 1 to 10000; fewer candidates are reranked to meet it. \
+            (default: \(RerankFlags.defaults.budgetMilliseconds), and only if a core is free and the order is in doubt)
+            """)
+    var rerankBudgetMs: Int?
 
     func validate() throws {
         if let rerank, RerankerChoice.Use(rawValue: rerank.lowercased()) == nil {
@@ -25,7 +29,7 @@ struct RerankFlags: ParsableArguments {
         if let rerankCandidates, !(1...100).contains(rerankCandidates) {
             throw ValidationError("--rerank-candidates must be 1 to 100 (got \(rerankCandidates))")
         }
-        guard (1...10_000).contains(rerankBudgetMs) else {
+        if let rerankBudgetMs, !(1...10_000).contains(rerankBudgetMs) {
             throw ValidationError("--rerank-budget-ms must be 1 to 10000 (got \(rerankBudgetMs))")
         }
     }
@@ -35,7 +39,8 @@ struct RerankFlags: ParsableArguments {
         choice.use = rerank.flatMap { RerankerChoice.Use(rawValue: $0.lowercased()) }
         choice.directory = rerankModel
         choice.options.candidates = rerankCandidates
-        choice.options.budgetMilliseconds = rerankBudgetMs
+        choice.options.budgetMilliseconds = rerankBudgetMs ?? Self.defaults.budgetMilliseconds
+        choice.options.isOptional = rerankBudgetMs == nil
         return choice
     }
 }

@@ -31,6 +31,10 @@ public final class RerankingService: Sendable {
         public var candidates: Int?
         /// The time that a recall may spend on reranking, including time in the queue.
         public var budgetMilliseconds = 150
+        /// Whether a recall that does not ask for reranking skips it where it would not help. See `RerankingPlan`.
+        public var isOptional = true
+        /// The cores of the node. Optional reranking ends when more recalls than this are in progress.
+        public var cores = 1
         /// The number of recalls that are reranked concurrently.
         public var threads = 1
         /// The number of further threads that share the candidates of a recall while no other recall is reranked.
@@ -45,13 +49,24 @@ public final class RerankingService: Sendable {
         var candidatesMax: Int { candidates ?? (isThorough ? 30 : 20) }
     }
 
+    private struct Load {
+        /// The recalls in progress, whether they are reranked or not.
+        var recalls = 0
+        /// The queued and running jobs.
+        var jobs: [RerankingJob] = []
+
+        func hasSpareCore(_ options: Options) -> Bool {
+            recalls <= options.cores && jobs.count(where: \.hasWork) < options.threads
+        }
+    }
+
     let options: Options
     private let primary: any TextReranking
     /// The reranker for text that may not be English, or nil if no reranker is multilingual.
     private let multilingual: (any TextReranking)?
     private let pool: NIOThreadPool
     private let helpers: NIOThreadPool
-    private let waitingCount = Mutex(0)
+    private let load = Mutex(Load())
 
     /// - Parameter multilingual: A second reranker, for queries and memories that may not be in English.
     public init(_ reranker: any TextReranking, multilingual: (any TextReranking)? = nil, options: Options = Options()) {
@@ -75,30 +90,46 @@ public final class RerankingService: Sendable {
         try await helpers.shutdownGracefully()
     }
 
+    /// Whether reranking could start at once, and without competing with other recalls.
+    var hasSpareCore: Bool { load.withLock { $0.hasSpareCore(options) } }
+
+    /// Counts a recall until `endRecall`. If it finds no free core, the low-priority threads would get too little CPU
+    /// time, so the optional jobs end with what they have scored.
+    func beginRecall() {
+        let displaced = load.withLock { load in
+            load.recalls += 1
+            return load.recalls > options.cores ? load.jobs.filter(\.isOptional) : []
+        }
+        for job in displaced { job.end() }
+    }
+
+    func endRecall() { load.withLock { $0.recalls -= 1 } }
+
     /// Scores `count` texts in order until the budget runs out.
     /// - Parameters:
     ///   - inOtherLanguage: Whether the query or the texts may not be in English.
+    ///   - isOptional: Whether to score them only while there is a spare core.
     ///   - text: Returns the text at an index. It is called on the reranking threads.
     /// - Returns: The logits of the leading texts that were scored within `budget`.
     func logits(
-        count: Int, for question: String, inOtherLanguage: Bool, within budget: Duration,
+        count: Int, for question: String, inOtherLanguage: Bool, within budget: Duration, isOptional: Bool,
         text: @escaping @Sendable (Int) -> String
     ) async -> [Float] {
-        guard count > 0 else { return [] }
         let reranker = inOtherLanguage ? multilingual ?? primary : primary
-        let earlier = waitingCount.withLock { waiting in
-            defer { if waiting < options.waitingMax { waiting += 1 } }
-            return waiting
+        let job = RerankingJob(count: count, isOptional: isOptional) { reranker.logit(of: text($0), for: question) }
+        let earlier = load.withLock { load -> Int? in
+            guard load.jobs.count < options.waitingMax, !isOptional || load.hasSpareCore(options) else { return nil }
+            defer { load.jobs.append(job) }
+            return load.jobs.count
         }
-        guard earlier < options.waitingMax else { return [] }
-        let job = RerankingJob(count: count) { reranker.logit(of: text($0), for: question) }
+        guard let earlier else { return [] }
         pool.submit { state in
             if case .active = state { job.work(while: { true }) } else { job.end() }
-            self.waitingCount.withLock { $0 -= 1 }
+            self.load.withLock { $0.jobs.removeAll { $0 === job } }
         }
         for _ in 0..<(earlier == 0 ? options.helperThreads : 0) {
             helpers.submit { state in
-                if case .active = state { job.work(while: { self.waitingCount.withLock { $0 <= 1 } }) }
+                if case .active = state { job.work(while: { self.load.withLock { $0.jobs.count <= 1 } }) }
             }
         }
         return await job.logits(within: budget)
@@ -107,16 +138,21 @@ public final class RerankingService: Sendable {
 
 /// The candidates of one recall, which one or more threads score in order.
 private final class RerankingJob: Sendable {
+    let isOptional: Bool
     private let count: Int
     private let score: @Sendable (Int) -> Float
     /// The index of the first candidate that no thread has taken.
     private let next = Atomic(0)
     private let scored = AsyncStream<(index: Int, logit: Float)>.makeStream()
 
-    init(count: Int, score: @escaping @Sendable (Int) -> Float) {
+    init(count: Int, isOptional: Bool, score: @escaping @Sendable (Int) -> Float) {
         self.count = count
+        self.isOptional = isOptional
         self.score = score
     }
+
+    /// Whether any candidate still waits for a thread.
+    var hasWork: Bool { next.load(ordering: .relaxed) < count }
 
     func work(while mayContinue: () -> Bool) {
         // On Linux this affects only the calling thread. It fails only if the thread's priority is already lower.

@@ -1,7 +1,7 @@
 /// Raises the hits that their place in a conversation makes likely answers: turns by the person whom the query names,
 /// replies to a matching question, and turns near a better match.
 ///
-/// Only hits take part, so a row that the caller may not see has no effect. A reranker replaces the bonus with its own.
+/// Only hits take part, so a row that the caller may not see has no effect.
 struct ConversationBonus {
     /// The number of best candidates that are compared, unless the limit is higher.
     static let candidates = 40

@@ -5,11 +5,11 @@ import Glibc
 ///
 /// To the reranker, *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more similar to
 /// the query.
-public enum ConversationTurns {
+enum ConversationTurns {
     /// The boost for a turn whose speaker is named in the query.
-    public static let speakerBoost = 0.15
+    static let speakerBoost = 0.15
     /// A reply that scores below the preceding turn gains this fraction of the difference.
-    public static let replyGapFraction = 0.6
+    static let replyGapFraction = 0.6
     /// Further speakers are sought in this many leading bytes.
     private static let openingBytes = 2_048
     /// Mentions of a name are sought in this many leading characters.
@@ -24,18 +24,8 @@ public enum ConversationTurns {
     /// Returns, for each memory, whether its speaker is named in the query.
     ///
     /// Speakers are taken from the start of the content. Titles are used only if no content matches, because the title
-    /// of a turn may name both participants.
-    public static func areByNamedSpeaker(_ memories: [Memory], in question: String) -> [Bool] {
-        let queryWords = words(of: question.prefix(1_000))
-        let isAsked = nameMatcher(for: queryWords)
-        let byContent = memories.map { speaker(of: $0.content).map(isAsked) ?? false }
-        if byContent.contains(true) { return byContent }
-        let names = names(among: queryWords)
-        return memories.map { !names.isDisjoint(with: titleWords(of: $0)) }
-    }
-
-    /// A stricter `areByNamedSpeaker`, for a ranking in which no reranker outweighs a wrong guess. A note or transcript
-    /// that mentions the speaker counts too, so that it does not fall behind that person's turns.
+    /// of a turn may name both participants. A note or transcript that mentions the speaker counts too, so that it does
+    /// not fall behind that person's turns.
     /// - Parameter speakers: The `soleSpeaker` of each memory.
     static func areLikelyByNamedSpeaker(_ memories: [Memory], speakers: [String?], in question: String) -> [Bool] {
         let queryWords = words(of: question.prefix(1_000))
@@ -108,11 +98,6 @@ public enum ConversationTurns {
         return lines.allSatisfy { speaker(of: String(decoding: $0, as: UTF8.self)) ?? first == first } ? first : nil
     }
 
-    /// Whether `reply`, which was stored just after `turn`, may answer it.
-    public static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
-        containsQuestion(turn) && areCloseInTime(turn, reply)
-    }
-
     /// Whether two memories were stored soon enough after each other to belong to one conversation.
     static func areCloseInTime(_ one: Memory, _ other: Memory) -> Bool {
         guard let first = Timestamp.instant(one.createdAt), let second = Timestamp.instant(other.createdAt) else {
@@ -121,10 +106,10 @@ public enum ConversationTurns {
         return abs(second.seconds - first.seconds) <= replySecondsMax
     }
 
-    /// A stricter `isReply`, for a memory that has no other evidence of relevance. A note that continues after its
-    /// question usually answers it itself, so that case counts only if the two speakers differ.
+    /// Whether `reply`, which was stored just after `turn`, may answer it. A note that continues after its question
+    /// usually answers it itself, so that case counts only if the two speakers differ.
     static func isLikelyReply(_ reply: Memory, to turn: Memory) -> Bool {
-        guard isReply(reply, to: turn) else { return false }
+        guard containsQuestion(turn), areCloseInTime(turn, reply) else { return false }
         if endsWithQuestion(turn) { return true }
         guard let asking = speaker(of: turn.content), let replying = speaker(of: reply.content) else { return false }
         return asking != replying

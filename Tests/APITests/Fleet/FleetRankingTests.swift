@@ -275,6 +275,7 @@ struct FleetRankingTests {
         try await pair.fill(count: 40)
         var options = RerankingService.Options()
         (options.budgetMilliseconds, options.candidates) = (60_000, 8)
+        options.isOptional = false
         let reranking = RerankingService(LengthReranker(), options: options)
         for option in ["", ",'namespace':'org/b/c'", ",'budget_tokens':40"] {
             var answers: [JSONValue] = []

@@ -9,6 +9,7 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 @testable import Server
+@testable import StateMachine
 @testable import TestSupport
 
 /// A reranker whose logit for a text is the number in that text.
@@ -49,6 +50,7 @@ private final class NumberReranker: TextReranking {
     ) async throws {
         var options = RerankingService.Options()
         options.budgetMilliseconds = 60_000
+        options.isOptional = false
         change(&options)
         let reranking = RerankingService(reranker, multilingual: multilingual, options: options)
         var node = try KeyedNode()
@@ -62,6 +64,15 @@ private final class NumberReranker: TextReranking {
         try await body(node)
         reranker.gate.signal()
         try await reranking.stop()
+    }
+
+    /// Starts a recall with the key `a`.
+    private static func start(_ query: String, on node: KeyedNode) -> Task<APIResponse, Never> {
+        var request = APIRequest(
+            method: "GET", path: "/api/v1/recall", rawQuery: query, headers: APIHeaders(node.headers))
+        request.headers["x-api-key"] = "mneme_a"
+        request.source = node.source
+        return Task { [api = node.api, request] in await api.respond(to: request) }
     }
 
     private static func numbers(_ response: JSONValue) -> [Int] {
@@ -200,13 +211,13 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `the reranker's boost replaces the conversation bonus`() async throws {
+    @Test func `a reranked hit keeps its conversation bonus`() async throws {
         try await Self.run { node in
             await node.expect(201, "POST memories", "{'title':'t','content':'Ana: boat 0'}", by: "root")
             for reranks in [true, false] {
                 let line = "GET recall?context=Ana+boat&explain=true&rerank=\(reranks)"
                 let parts = await node.expect(200, line, by: "root")["memories"]?.arrayValue?.first?["explain"]
-                #expect(parts?["neighbours"]?.doubleValue == (reranks ? 0 : 0.15))
+                #expect(parts?["neighbours"]?.doubleValue == 0.15)
             }
         }
     }
@@ -219,18 +230,46 @@ private final class NumberReranker: TextReranking {
                 updatedAt: "2026-01-01T00:00:00+00:00", lastAccessedAt: nil, expiresAt: nil, metadata: "{}", version: 1)
         }
         let turns = ["小明：你周末去了哪个城市？", "小红：杭州。", "İpek: Evet.", "Işıl: أين؟"].map(turn)
+        let speakers = turns.map { ConversationTurns.soleSpeaker(of: $0.content) }
         for (question, speaker) in [("小红周末去了哪个城市？", 1), ("ipek ne dedi", 2), ("ışıl ne dedi", 3)] {
             #expect(
-                ConversationTurns.areByNamedSpeaker(turns, in: question) == turns.indices.map { $0 == speaker },
+                ConversationTurns.areLikelyByNamedSpeaker(turns, speakers: speakers, in: question)
+                    == turns.indices.map { $0 == speaker },
                 "\(question)")
         }
-        #expect(turns.map { ConversationTurns.isReply(turns[1], to: $0) } == [true, false, false, true])
+        #expect(turns.map { ConversationTurns.isLikelyReply(turns[1], to: $0) } == [true, false, false, true])
     }
 
-    @Test func `a reply is boosted by the preceding question, but not by a preceding statement`() async throws {
-        let asked = try await Self.shares([("a", "Which boat, 20?"), ("b", "That boat, 0")], "boat")
-        let told = try await Self.shares([("a", "Which boat, 20."), ("b", "That boat, 0")], "boat")
-        #expect(asked[0] == told[0] && abs(asked[1] - told[1] - 0.6) < 0.001)
+    @Test func `a default recall is reranked only if its order is in doubt`() async throws {
+        try await Self.run(NumberReranker(), { $0.isOptional = true }) { node in
+            for title in ["bay wall 1", "bay gate 9"] { await node.store(201, title, in: "ops", by: "root") }
+            let line = "GET recall?touch=false&limit=1&context=bay"
+            #expect(await node.expect(200, line, by: "a")["mode"] == "keyword+rerank")
+            let plain = await node.expect(200, line + "+wall&rerank=false", by: "a")
+            #expect(await node.expect(200, line + "+wall", by: "a") == plain)
+            #expect(await node.expect(200, line + "+wall&explain=true", by: "a")["reranked"] == 0)
+            #expect(await node.expect(200, line + "+wall&rerank=true", by: "a")["mode"] == "keyword+rerank")
+        }
+    }
+
+    /// With one core, the second recall ends the reranking of the first, unless that has asked for it.
+    @Test(.timeLimit(.minutes(1)), arguments: [(1, "", 2), (2, "", 7), (1, "&rerank=true", 7)])
+    func `a default recall does not wait for a busy reranker`(cores: Int, option: String, read: Int) async throws {
+        let reranker = NumberReranker(holdsAt: "sea 2")
+        func configure(_ options: inout RerankingService.Options) {
+            options.isOptional = true
+            options.cores = cores
+        }
+        try await Self.run(reranker, configure) { node in
+            await node.store(201, "sea 0", in: "ops", by: "root")
+            let plain = await node.expect(200, Self.recall + "&touch=false&rerank=false", by: "a")
+            let first = Self.start("context=sea&touch=false&explain=true" + option, on: node)
+            for await _ in reranker.held { break }
+            #expect(await node.expect(200, Self.recall + "&touch=false", by: "a") == plain)
+            reranker.gate.signal()
+            let response = try await JSONValue.parse(first.value.body)
+            #expect(response["reranked"] == .count(read))
+        }
     }
 
     @Test func `the rerank parameter overrides the node's default in GET, POST and MCP`() async throws {
@@ -302,16 +341,12 @@ private final class NumberReranker: TextReranking {
     func `reranking does not block other recalls, and a key revoked meanwhile gets 401`() async throws {
         let reranker = NumberReranker(holdsAt: "sea 3")
         try await Self.run(reranker, { $0.waitingMax = 1 }) { node in
-            var request = APIRequest(
-                method: "GET", path: "/api/v1/recall", rawQuery: "context=sea", headers: APIHeaders(node.headers))
-            request.headers["x-api-key"] = "mneme_a"
-            request.source = node.source
-            let waiting = Task { [api = node.api, request] in await api.respond(to: request).status }
+            let waiting = Self.start("context=sea", on: node)
             for await _ in reranker.held { break }
             #expect(await node.expect(200, Self.recall + "&touch=false", by: "root")["mode"] == "keyword")
             await node.expect(200, "DELETE " + KeyedNode.path("a"), by: "root")
             reranker.gate.signal()
-            #expect(await waiting.value == 401 && node.service.touched.isEmpty)
+            #expect(await waiting.value.status == 401 && node.service.touched.isEmpty)
         }
     }
 

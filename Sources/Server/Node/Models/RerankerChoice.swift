@@ -12,7 +12,7 @@ extension TextReranker: TextReranking {}
 public struct RerankerChoice: Hashable, Sendable {
     /// When the node reranks results.
     public enum Use: String, Sendable, CaseIterable {
-        /// Rerank unless the request has `rerank=false`.
+        /// Rerank where it helps, unless the request has `rerank=false`.
         case on
         /// Rerank only if the request has `rerank=true`.
         case request
@@ -29,6 +29,7 @@ public struct RerankerChoice: Hashable, Sendable {
 
     public init() {
         let cores = ProcessInfo.processInfo.activeProcessorCount
+        options.cores = cores
         // Under load, half of the cores stay free for requests.
         options.threads = min(4, max(1, cores / 2))
         options.helperThreads = min(4, cores) - 1

@@ -10,8 +10,7 @@ public struct RecallResponse: Sendable {
     public struct Reranked: Hashable, Sendable {
         /// The model's output, or nil if the model did not score this memory.
         public var logit: Double?
-        /// The amount added to the score: for the logit, for a speaker whom the query names, and for replying to a
-        /// conversation turn that scores higher.
+        /// The amount added to the score.
         public var boost: Double
         /// The 1-based rank among the candidates before reranking.
         public var originalRank: Int
@@ -44,13 +43,12 @@ public struct RecallResponse: Sendable {
     /// Combines the store's scores with the reranker's output, and selects the final hits.
     /// - Parameters:
     ///   - candidates: The store's hits, best first, retrieved without a token budget.
-    ///   - logits: The reranker's output, keyed by index in `candidates`.
-    ///   - byNamed: For each candidate, whether the query names its speaker.
+    ///   - logits: The reranker's output for the leading candidates.
     ///   - query: Supplies the limit and the token budget.
-    init(_ candidates: RecallResult, logits: [Int: Float], byNamed: [Bool], for query: RecallQuery) {
+    init(_ candidates: RecallResult, logits: [Float], for query: RecallQuery) {
         // A corrupt model may return NaN or infinity, which would break sorting.
-        let read = candidates.hits.indices.map { logits[$0].flatMap { $0.isFinite ? Double($0) : nil } }
-        let shares = Self.boosts(of: candidates.hits, logits: read, byNamed: byNamed)
+        let read = candidates.hits.indices.map { $0 < logits.count && logits[$0].isFinite ? Double(logits[$0]) : nil }
+        let shares = Self.boosts(of: candidates.hits, logits: read)
         let sums = zip(candidates.hits, shares).map { $0.parts.sum + $1 }
         func score(_ index: Int) -> Double { sums[index] * candidates.hits[index].parts.nearness }
         // `nearness` is a multiplier for how close a memory's namespace is to the queried one. As without a reranker,
@@ -71,27 +69,17 @@ public struct RecallResponse: Sendable {
         }
     }
 
-    /// Returns the score boost of each hit. The model sees neither the memories stored next to a hit nor its date, so
+    /// Returns the score boost of each hit. The model sees neither a hit's place in a conversation nor its date, so
     /// those parts of the score are added a second time to keep their weight.
-    private static func boosts(of hits: [RecallHit], logits: [Double?], byNamed: [Bool]) -> [Double] {
+    private static func boosts(of hits: [RecallHit], logits: [Double?]) -> [Double] {
         let known = logits.compactMap { $0 }.sorted()
         guard !known.isEmpty else { return hits.map { _ in 0 } }
         // An unread hit counts as a below-average one. With no boost, it would stay behind every hit that was read,
         // even behind those that the model rejects.
         let assumed = known[known.count / 3]
-        let own = zip(hits, logits).map { hit, logit -> Double in
-            boostPerLogit * max(0, (logit ?? assumed) - logitMin) + hit.parts.neighbours + (hit.parts.time ?? 0)
-        }
-        let sums = zip(hits, own).map { $0.parts.sum + $1 }
-        let indexByID = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
-        return hits.indices.map { index in
-            var share = own[index] + (byNamed[index] ? ConversationTurns.speakerBoost : 0)
-            if let turn = hits[index].follows.flatMap({ indexByID[$0] }),
-                ConversationTurns.isReply(hits[index].memory, to: hits[turn].memory)
-            {
-                share += ConversationTurns.replyGapFraction * max(0, sums[turn] - sums[index])
-            }
-            return share
+        return zip(hits, logits).map { hit, logit in
+            let unseen = hit.parts.neighbours + (hit.parts.conversation ?? 0) + (hit.parts.time ?? 0)
+            return boostPerLogit * max(0, (logit ?? assumed) - logitMin) + unseen
         }
     }
 
@@ -101,13 +89,9 @@ public struct RecallResponse: Sendable {
 }
 
 extension MemoryOperations {
-    /// Extra candidates retrieved beyond those that the reranker scores. A speaker or reply boost can lift them into
-    /// the result.
-    static let spareCandidates = 20
-
-    /// Returns the reranker to use for this query, or nil if the query is not reranked.
+    /// Returns how to rerank this query, or nil if it is not reranked.
     /// - Parameter requested: The request's `rerank` option. Nil uses the node's default.
-    func reranker(for query: RecallQuery, requested: Bool?) throws(OperationError) -> RerankingService? {
+    func rerankingPlan(for query: RecallQuery, requested: Bool?) throws(OperationError) -> RerankingPlan? {
         if requested == true, query.ranking == .compat {
             throw .invalid("rerank cannot be combined with ranking=compat")
         }
@@ -116,7 +100,7 @@ extension MemoryOperations {
             reranking.multilingualName != nil
             || (Self.mayBeEnglish(query.context) && !(hasMultilingualModel && reranking.options.yieldsToMultilingual))
         return requested ?? (reranking.options.isDefault && query.ranking == .default && isLanguageSupported)
-            ? reranking : nil
+            ? RerankingPlan(reranking, isRequested: requested == true) : nil
     }
 
     var hasMultilingualModel: Bool { vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true }
@@ -131,35 +115,29 @@ extension MemoryOperations {
     }
 
     /// Scores the best candidates with the reranker, within its time budget.
-    /// - Parameter candidates: Hits retrieved with a limit of at least the reranker's `candidatesMax` and no token
-    ///   budget.
+    /// - Parameter candidates: The hits of the plan's `candidateQuery`.
     func rerank(
-        _ candidates: RecallResult, for query: RecallQuery, by reranker: RerankingService, _ caller: Caller
+        _ candidates: RecallResult, for query: RecallQuery, by plan: RerankingPlan, _ caller: Caller
     ) async throws(OperationError) -> RecallResponse {
-        // The reranker's boosts take the place of the conversation bonus, unless it reads nothing.
-        var plain = candidates
-        for index in plain.hits.indices { plain.hits[index].parts.conversation = nil }
-        let hits = plain.hits
-        let byNamed = ConversationTurns.areByNamedSpeaker(hits.map(\.memory), in: query.context)
-        let priorScores = zip(hits, byNamed).map { $0.parts.sum + ($1 ? ConversationTurns.speakerBoost : 0) }
-        let best = hits.indices.sorted { (priorScores[$0], $1) > (priorScores[$1], $0) }
-            .prefix(reranker.options.candidatesMax)
+        let hits = candidates.hits
+        let count = plan.countToRead(of: hits)
+        guard count > 0 else { return RecallResponse(candidates, logits: [], for: query) }
+        let reranker = plan.service
         // Reserve half of the caller's remaining time for building the response.
         let budget = Duration.milliseconds(caller.milliseconds(atMost: 2 * reranker.options.budgetMilliseconds)) / 2
         let inOtherLanguage = hasMultilingualModel || !Self.mayBeEnglish(query.context)
         let condensed = reranker.options.isThorough || inOtherLanguage ? nil : CondensedText(for: query.context)
         let logits = await reranker.logits(
-            count: best.count, for: query.context, inOtherLanguage: inOtherLanguage, within: budget
+            count: count, for: query.context, inOtherLanguage: inOtherLanguage, within: budget,
+            isOptional: plan.isOptional
         ) { position in
-            let hit = hits[best[position]]
+            let hit = hits[position]
             return condensed?.of(title: hit.memory.title, content: hit.snippet)
                 ?? hit.passage.map { Passages.titled($0, title: hit.memory.title) }
                 ?? EmbeddedText.of(title: hit.memory.title, content: hit.memory.content)
         }
         // The key may have been revoked during reranking.
         try reauthenticate(caller)
-        return RecallResponse(
-            logits.isEmpty ? candidates : plain, logits: Dictionary(uniqueKeysWithValues: zip(best, logits)),
-            byNamed: byNamed, for: query)
+        return RecallResponse(candidates, logits: logits, for: query)
     }
 }

@@ -101,20 +101,16 @@ extension MemoryOperations {
         let caller = try reading(after: requested.writtenShards, caller)
         var query = requested
         query.limit = min(query.limit, Self.recallLimitMax)
-        let reranker = try reranker(for: query, requested: reranks)
-        var wide = query
-        if let reranker {
-            wide.limit = max(query.limit, reranker.options.candidatesMax + Self.spareCandidates)
-            wide.budgetTokens = nil
-            wide.wantsSequence = true
-            wide.isForReranking = true
-            wide.wantsPassages = true
-        }
+        let reranker = reranking
+        reranker?.beginRecall()
+        defer { reranker?.endRecall() }
+        let plan = try rerankingPlan(for: query, requested: reranks)
+        let wide = plan?.candidateQuery(for: query) ?? query
         let (found, skipped) = try await withModel { (embedding) throws(OperationError) in
             try await candidates(wide, recentContext: recentContext, by: embedding, caller)
         }
         var result = RecallResponse(found.value)
-        if let reranker { result = try await rerank(found.value, for: query, by: reranker, caller) }
+        if let plan { result = try await rerank(found.value, for: query, by: plan, caller) }
         if skipped > 0 { result.skippedShardCount = skipped }
         if touches { countAccess(of: result.hits, by: requested, caller) }
         return found.with(result)
