@@ -13,6 +13,10 @@ import Testing
             let (client, members) = (real.client, real.cluster.layout.members)
             try await client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
+            // Until then, the leader would start a snapshot for it, and retain the log for that transfer.
+            try await until("the leader misses the node", seconds: 60) {
+                try await client.status(of: leader).document["health"]?["state"]?.stringValue == "degraded"
+            }
             try await client.writeLarge(1..<400, to: leader)
             // The data takes 24 MiB, and the log with its spare segments takes 12 to 16 MiB.
             for index in 0..<3 { try disks[index].resize(mebibytes: index == away ? 40 : 60) }

@@ -33,9 +33,11 @@ extension RaftNode {
             // Building the status on every tick is too expensive when no snapshot is being sent.
             if !sender.isIdle {
                 for peer in core.status.peers { sender.caughtUp(peer.peer, through: peer.match) }
-                if gauges.problems.isDiskSpaceShort { perform(sender.reclaimSpace(nowNanoseconds: now)) }
-                // TCP can take several election timeouts to recover from lost packets.
-                perform(sender.tick(log: logBounds, nowNanoseconds: now, isSilent: { core.isSilent($0, timeouts: 6) }))
+                let isDiskSpaceShort = gauges.problems.isDiskSpaceShort
+                if isDiskSpaceShort { perform(sender.reclaimSpace(nowNanoseconds: now)) }
+                // TCP can take several election timeouts to recover from lost packets, but a transfer retains the log.
+                let timeouts = isDiskSpaceShort ? 1 : 6
+                perform(sender.tick(log: logBounds, nowNanoseconds: now) { core.isSilent($0, timeouts: timeouts) })
             }
             perform(receiver.tick(nowNanoseconds: now))
         case .pinned(let peer, let work):
