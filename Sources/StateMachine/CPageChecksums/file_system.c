@@ -22,6 +22,10 @@ struct file {
     struct frame_buffer frames;
     /// Set once frames were lost that SQLite believes written. No commit may follow them, so every later write fails.
     int frames_error;
+    /// SQLite keeps the name until it closes the file.
+    const char *name;
+    /// What was written since the last step of writeback.
+    int pending_bytes;
     /// SQLite's own file lies behind this structure.
     sqlite3_file *below;
 };
@@ -93,6 +97,10 @@ static int read_file(sqlite3_file *slot, void *bytes, int count, sqlite3_int64 o
 static int write_file(sqlite3_file *slot, const void *bytes, int count, sqlite3_int64 offset) {
     struct file *file = (struct file *)slot;
     if (file->frames_error) return file->frames_error;
+    if ((file->sums || file->database) && writeback_is_due(&file->pending_bytes, count)) {
+        int started = file->sums ? writeback_database(file->sums) : writeback_frames(file->name);
+        if (started != SQLITE_OK) return started;
+    }
     if (file->database) frame_sums_learn(page_sums_frames(file->database->sums), bytes, count, offset);
     if (file->is_write_ahead) return after_write(frame_buffer_write(&file->frames, file->below, bytes, count, offset));
     if (file->sums) page_sums_forget(file->sums, count, offset);
@@ -200,6 +208,7 @@ static int open_file(sqlite3_vfs *own, const char *name, sqlite3_file *slot, int
         return code;
     }
     if (is_watched(name, flags)) file->sums = page_sums_join(name);
+    file->name = name;
     file->is_write_ahead = (flags & SQLITE_OPEN_WAL) != 0;
     if (file->is_write_ahead) {
         struct file *database = (struct file *)sqlite3_database_file_object(name);

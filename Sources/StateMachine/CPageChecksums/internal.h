@@ -71,6 +71,16 @@ void page_sums_complete_checkpoint(struct page_sums *sums);
 /// @return an errno, or 0.
 int checkpoint_mark_check(const struct checkpoint_mark *mark, const char *path, uint32_t page_bytes, uint32_t *lost);
 
+/// A descriptor of the database, or -1. It stays open for as long as any connection, whose locks closing would release.
+int page_sums_descriptor(struct page_sums *sums);
+
+/// Counts written bytes, and returns whether they are enough for a step; see writeback.c.
+int writeback_is_due(int *pending_bytes, int count);
+/// Waits for the previous step and starts the next. @return a result code of SQLite.
+int writeback_database(struct page_sums *sums);
+/// Starts a step for a write-ahead file without waiting. @return a result code of SQLite.
+int writeback_frames(const char *path);
+
 /// The right to change one database, see sole_writer.c.
 struct sole_writer {
     pthread_mutex_t lock;

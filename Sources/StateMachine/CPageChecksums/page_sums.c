@@ -40,6 +40,7 @@ struct page_sums {
     dev_t device;
     ino_t inode;
     int references;
+    int descriptor;
     struct sole_writer writer;
     struct frame_sums frames;
     /// Held while the file is written. Readers never take it.
@@ -246,6 +247,7 @@ struct page_sums *page_sums_join(const char *path) {
         if (sums->path) {
             sums->device = status.st_dev;
             sums->inode = status.st_ino;
+            sums->descriptor = open(path, O_RDONLY | O_CLOEXEC);
             pthread_mutex_init(&sums->lock, NULL);
             pthread_mutex_init(&sums->save_lock, NULL);
             pthread_mutex_init(&sums->writer.lock, NULL);
@@ -270,6 +272,7 @@ void page_sums_leave(struct page_sums *sums) {
         struct page_sums **place = &all;
         while (*place != sums) place = &(*place)->next;
         *place = sums->next;
+        if (sums->descriptor >= 0) close(sums->descriptor);
         pthread_mutex_destroy(&sums->lock);
         pthread_mutex_destroy(&sums->save_lock);
         pthread_mutex_destroy(&sums->writer.lock);
@@ -281,6 +284,8 @@ void page_sums_leave(struct page_sums *sums) {
     }
     pthread_mutex_unlock(&all_lock);
 }
+
+int page_sums_descriptor(struct page_sums *sums) { return sums->descriptor; }
 
 /// The word of a whole page, made if there is none yet; NULL for anything else. With the lock held.
 static uint32_t *word(struct page_sums *sums, int count, int64_t offset) {

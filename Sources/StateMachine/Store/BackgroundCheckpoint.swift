@@ -29,14 +29,23 @@ final class BackgroundCheckpoint {
             result.withLock { $0 = outcome }
         }
 
+        /// Each pass copies the frames that were written during the one before, and so leaves fewer for the apply queue.
         private static func checkpoint(_ database: Database) throws(StoreError) {
-            let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, nil, nil)
-            // SQLITE_BUSY means that another connection is already running a checkpoint.
-            guard code == SQLITE_OK || code & 0xFF == SQLITE_BUSY else {
-                throw Database.error(database.handle, doing: "checkpoint \(database.path) in the background")
+            var copied: Int32 = 0
+            for _ in 0..<passesMax {
+                let before = copied
+                let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, nil, &copied)
+                // SQLITE_BUSY means that another connection is already running a checkpoint.
+                guard code == SQLITE_OK || code & 0xFF == SQLITE_BUSY else {
+                    throw Database.error(database.handle, doing: "checkpoint \(database.path) in the background")
+                }
+                if copied - before < fewFrames { return }
             }
         }
     }
+
+    private static let passesMax = 3
+    private static let fewFrames: Int32 = 256
 
     private struct Running {
         var work: Work
