@@ -58,15 +58,28 @@ import struct RaftCore.SplitMix64
         return try [reader.textTotals()] + groups.map { (group) throws(StoreError) in try reader.matchCount(of: group) }
     }
 
+    private func countsAndMatches(_ reader: StoreReader) throws(StoreError) -> [AnyHashable] {
+        var matches: [[Int]] = []
+        try reader.eachCachedMatch(
+            of: PhraseQuery(groups: [["walk", "walks"], ["10"], ["港"], ["café"]]), where: { $0 % 7 > 0 }
+        ) {
+            matches.append([Int($0)] + $1)
+            return true
+        }
+        return try counts(reader) + [matches]
+    }
+
     private func results(of text: String, in test: TestStore) throws -> [AnyHashable] {
         try test.read { (reader) throws(StoreError) in
             var all = reader
             all.plansForFewRows = test.options.textCacheBytes > 0
-            var results = try counts(all)
+            var results = try countsAndMatches(all)
             for reader in [all, all.restricted(to: Self.key)] {
                 var query = RecallQuery(context: text, namespace: "a/b")
                 query.namespaces = reader.namespaces
                 results.append(try reader.recall(query, now: time(0)).hits)
+                // A key's rows are few, so only a recall without one uses the posting lists.
+                results.append(try reader.recall(RecallQuery(context: text, limit: 30), now: time(0)).hits)
                 query.ranking = .compat
                 results.append(try reader.recall(query, now: time(0)).hits)
             }
@@ -91,7 +104,7 @@ import struct RaftCore.SplitMix64
         try compare(seed: 1, cacheBytes: 64 << 20)
     }
 
-    @Test(arguments: 2...4 as ClosedRange<UInt64>, [1 << 20, 32 << 10, 2 << 10])
+    @Test(arguments: 2...4 as ClosedRange<UInt64>, [1 << 20, 48 << 10, 5 << 10])
     func `small caches keep their limits and give equal results`(seed: UInt64, cacheBytes: Int) throws {
         try compare(seed: seed, cacheBytes: cacheBytes)
     }
@@ -118,7 +131,9 @@ import struct RaftCore.SplitMix64
             let text = generator.text(wordsMax: 3)
             try #require(try results(of: text, in: cached) == results(of: text, in: plain), "step \(step): \(text)")
             let index = cached.store.index
-            #expect(index.statistics.heapBytes <= cacheBytes / 4 && index.rowTexts.heapBytes <= cacheBytes / 4 * 3)
+            #expect(index.statistics.heapBytes <= cacheBytes / 6)
+            #expect(index.statistics.postingBytes <= cacheBytes / 3)
+            #expect(index.rowTexts.heapBytes <= cacheBytes / 2)
             wasLoaded = wasLoaded || index.statistics.isLoaded
             batch = generator.batch()
         }
@@ -127,20 +142,40 @@ import struct RaftCore.SplitMix64
 
     @Test func `readers behind the writes get the counts of their snapshots, and load the table correctly`() throws {
         var generator = Generator(random: SplitMix64(seed: 5))
-        let (plain, cached) = (try store(cacheBytes: 0), try store(cacheBytes: 256 << 10))
+        let (plain, cached) = (try store(cacheBytes: 0), try store(cacheBytes: 384 << 10))
         let first = (0..<20).map { envelope(generator.store("m\($0)")) }
         for test in [plain, cached] { try test.apply(first) }
         for step in 0..<16 {
-            let (expected, batch) = (try plain.read(counts), generator.batch())
+            let (expected, batch) = (try plain.read(countsAndMatches), generator.batch())
             let found = try cached.read { (reader) throws(StoreError) in
                 #expect(throws: Never.self) { for test in [plain, cached] { try test.apply(batch) } }
                 let unknown = (0..<16).map { "w\(step)x\($0)" }.joined(separator: " ")
                 _ = try reader.recall(RecallQuery(context: unknown), now: time(0))
-                return try counts(reader)
+                return try countsAndMatches(reader)
             }
             #expect(found == expected)
         }
         #expect(cached.store.index.statistics.isLoaded)
+        #expect(cached.store.index.statistics.postingBytes > 0)
+    }
+
+    @Test func `the word scores of semantic candidates are equal with and without the caches`() throws {
+        var generator = Generator(random: SplitMix64(seed: 8))
+        let batch = (0..<300).map { envelope(generator.store("m\($0)")) }
+        let near = Array(Int64(2_000)..<2_300)
+        let ranks = try [0, 1 << 20].map { cacheBytes in
+            let test = try store(cacheBytes: cacheBytes)
+            try test.apply(batch)
+            defer { #expect((test.store.index.rowTexts.heapBytes > 0) == (cacheBytes > 0)) }
+            return try test.read { (reader) throws(StoreError) in
+                var query = RecallQuery(context: "walk 10:30 港口")
+                let (view, _) = try reader.prepare(&query, now: time(0))
+                let filter = reader.narrowedFilter(for: query, view, now: time(0))
+                return try reader.wordScores(query, view, filter, wanted: 5, rareOnesSuffice: true, near: near).ranks
+            }
+        }
+        #expect(ranks[0].count > 100)
+        #expect(ranks[0] == ranks[1])
     }
 
     @Test func `a thread finishes the load that a recall began, beside writes`() async throws {

@@ -27,6 +27,49 @@ extension StoreReader {
         }
     }
 
+    /// Whether the store is small enough for recalls over all rows to use the caches. In a larger one, they would mostly
+    /// evict each other's entries.
+    func fitsInCaches() throws(StoreError) -> Bool { index.rowTexts.holdsMost(of: try textTotals()) }
+
+    /// Like `eachMatch`, but from memory if the query asks for any of some rare tokens.
+    func eachCachedMatch(
+        of query: PhraseQuery, where passes: @escaping (Int64) -> Bool,
+        _ body: (_ row: Int64, _ occurrences: [Int]) throws(StoreError) -> Bool
+    ) throws(StoreError) {
+        guard let groups = try postingLists(of: query) else { return try eachMatch(of: query, where: passes, body) }
+        try PostingList.merge(groups) { (row, occurrences) throws(StoreError) in
+            passes(row) ? try body(row, occurrences) : true
+        }
+    }
+
+    private func postingLists(of query: PhraseQuery) throws(StoreError) -> [[PostingList]]? {
+        guard let segmenter, query.join == .any, try fitsInCaches() else { return nil }
+        var words: [(group: Int, text: String, token: Int)] = []
+        var rowsLeft = Bounds.walk
+        for (group, forms) in query.groups.enumerated() {
+            for form in forms {
+                guard let phrase = TokenSequence.phrase(form, segmenter), phrase.count == 1 else { return nil }
+                let rows = try matchCount(of: [form])
+                rowsLeft -= rows
+                guard rows <= PostingList.rowsMax, rowsLeft >= 0 else { return nil }
+                words.append((group, form, phrase[0]))
+            }
+        }
+        var groups: [[PostingList]] = query.groups.map { _ in [] }
+        for word in words {
+            let list = try index.statistics.postings(of: word.token, at: appliedIndex) { () throws(StoreError) in
+                var found: [(row: Int64, frequency: Int)] = []
+                try eachMatch(of: PhraseQuery(groups: [[word.text]])) { row, occurrences in
+                    found.append((row, occurrences[0]))
+                    return true
+                }
+                return PostingList(descending: found)
+            }
+            groups[word.group].append(list)
+        }
+        return groups
+    }
+
     /// Counts the rows that contain one of the phrases and pass, including expired rows, and stops at `limit`.
     func matchCount(
         of phrases: [String], where passes: ((Int64) -> Bool)? = nil, limit: Int = .max

@@ -1,6 +1,7 @@
 import Synchronization
 
-/// Keeps in memory how many rows contain a word, and the totals of all texts, exactly as the full-text index has them.
+/// Keeps in memory how many rows contain a word, which they are for some words, and the totals of all texts, exactly
+/// as the full-text index has them.
 ///
 /// Reads supply the numbers from their snapshots, and apply adjusts them for each batch before its commit. The edits
 /// of recent batches are kept, to convert a number between a reader's log index and the latest one. A reader that they
@@ -13,6 +14,7 @@ final class TextStatistics: Sendable {
         var recentBytes = 0
         var totals: TextTotals?
         var tracked = TrackedCounts()
+        var postings = PostingLists()
         /// The number of rows through `loadedRow` that contain each token.
         var rowsByToken: [IntegerKey: Int32] = [:]
         /// It is `.max` once all rows are loaded, and nil if the store has too many distinct tokens.
@@ -51,13 +53,15 @@ final class TextStatistics: Sendable {
     private let wantsLoader = Atomic(false)
     private let hasLoader = Atomic(false)
     private let bytesMax: Int
+    private let postingBytesMax: Int
     private var recentBytesMax: Int { bytesMax / 4 }
     private var trackedBytesMax: Int { bytesMax / 8 * 3 }
     private var tokensMax: Int { bytesMax / 8 * 3 / Self.bytesPerToken }
     /// The amount of hashed text in one step of loading.
     var stepBytes: Int { bytesMax / 128 }
 
-    init(at index: UInt64, bytesMax: Int) {
+    init(at index: UInt64, bytesMax: Int, postingBytesMax: Int) {
+        self.postingBytesMax = postingBytesMax
         state = Mutex(State(at: index))
         self.bytesMax = bytesMax
     }
@@ -65,6 +69,8 @@ final class TextStatistics: Sendable {
     var heapBytes: Int {
         state.withLock { $0.recentBytes + $0.tracked.heapBytes + $0.rowsByToken.count * Self.bytesPerToken }
     }
+
+    var postingBytes: Int { state.withLock { $0.postings.heapBytes } }
 
     /// Whether the count of every token is in memory.
     var isLoaded: Bool { state.withLock { $0.loadedRow == .max } }
@@ -87,6 +93,7 @@ final class TextStatistics: Sendable {
             state.totals?.add(batch.totals, times: 1)
             for edit in batch.edits {
                 state.tracked.apply(edit)
+                state.postings.apply(edit, bytesMax: postingBytesMax)
                 guard edit.row <= state.loadedRow ?? 0 else { continue }
                 state.tally(edit.text.distinctTokens, step: edit.step, tokensMax: tokensMax)
             }
@@ -104,10 +111,11 @@ final class TextStatistics: Sendable {
         }
     }
 
-    /// Drops the recent edits, which hold the hashes of removed texts.
+    /// Drops the recent edits and the posting lists, which hold the hashes of removed texts.
     func removeEdits() {
         state.withLock { state in
             (state.recent, state.recentBytes) = ([], 0)
+            state.postings = PostingLists()
             state.indexes = state.indexes.upperBound...state.indexes.upperBound
         }
     }
@@ -148,6 +156,28 @@ final class TextStatistics: Sendable {
             return state.tracked.track(phrases, rows: latest, bytesMax: trackedBytesMax)
         }
         return rows
+    }
+
+    /// Returns the rows that contain a token at a log index.
+    /// - Parameter read: computes them if they are not in memory.
+    func postings(
+        of token: Int, at index: UInt64, _ read: () throws(StoreError) -> PostingList
+    ) throws(StoreError) -> PostingList {
+        let known = withState(at: index) { state -> PostingList? in
+            guard var list = state.postings[token] else { return nil }
+            for edit in state.edits(after: index).flatMap(\.edits).reversed() {
+                list.apply(edit, token: token, times: -1)
+            }
+            return list
+        }
+        if let known { return known }
+        let list = try read()
+        withState(at: index) { state -> Void? in
+            var latest = list
+            for edit in state.edits(after: index).flatMap(\.edits) { latest.apply(edit, token: token) }
+            return state.postings.insert(latest, token: token, bytesMax: postingBytesMax)
+        }
+        return list
     }
 
     /// Returns the totals at a log index.

@@ -17,7 +17,9 @@ struct TokenSequence: Sendable {
     /// The size of the original text.
     var textBytes: Int { Int(sizes.bytes) }
     /// The memory that it takes, including its allocation's header and its slot in a collection.
-    var heapBytes: Int { 112 + 8 * entries.count }
+    var heapBytes: Int { Self.heapBytes(of: TextTotals(rows: 1, tokens: entries.count)) }
+
+    static func heapBytes(of totals: TextTotals) -> Int { 112 * totals.rows + 8 * totals.tokens }
 
     init(_ columns: [String], _ segmenter: TextSegmenter) {
         let bytes = columns.reduce(0) { $0 + $1.utf8.count }

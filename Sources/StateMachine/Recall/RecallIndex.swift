@@ -33,8 +33,9 @@ final class RecallIndex: Sendable {
     /// - Parameter contents: the state loaded from the database.
     init(_ contents: RecallContents, textCacheBytes: Int = 0, wake: @escaping @Sendable () -> Void = {}) {
         self.wake = wake
-        statistics = TextStatistics(at: contents.state.appliedIndex, bytesMax: textCacheBytes / 4)
-        rowTexts = RowTextCache(bytesMax: textCacheBytes / 4 * 3)
+        statistics = TextStatistics(
+            at: contents.state.appliedIndex, bytesMax: textCacheBytes / 6, postingBytesMax: textCacheBytes / 3)
+        rowTexts = RowTextCache(bytesMax: textCacheBytes / 2)
         state = Mutex(contents.state)
     }
 

@@ -31,6 +31,9 @@ final class RowTextCache: Sendable {
     /// Whether rows that are added now are likely to stay. An eviction frees less than this requires.
     var hasRoom: Bool { heapBytes < bytesMax / 16 * 15 }
 
+    /// Whether at least half of these texts fit.
+    func holdsMost(of totals: TextTotals) -> Bool { TokenSequence.heapBytes(of: totals) <= 2 * bytesMax }
+
     /// Returns each row's text, if it is cached for the snapshot.
     func texts(of rows: [Int64], in snapshot: SnapshotRowCache?) -> [TokenSequence?] {
         texts(of: rows) { snapshot?[$0]?.version }

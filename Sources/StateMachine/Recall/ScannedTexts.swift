@@ -14,8 +14,13 @@ struct ScannedTexts {
     /// The rows that contain any term, newest first.
     fileprivate(set) var texts: [Text] = []
 
-    /// Returns the number of rows that contain a term.
-    func rowCount(ofTerm term: Int) -> Int { texts.count { $0.occurrences[term] > 0 } }
+    /// Returns the rows that contain a term, newest first.
+    func matches(ofTerm term: Int) -> [CountedTerm.Match] {
+        texts.compactMap { text in
+            text.occurrences[term] > 0
+                ? .init(row: text.row, occurrences: text.occurrences[term], length: text.length) : nil
+        }
+    }
 
     /// Scores the rows as `word_rank` does, newest first.
     /// - Parameter words: the first of the terms that were looked for.
@@ -30,6 +35,28 @@ struct ScannedTexts {
                 sum + WordRank.rank(weight: words[term].weight, occurrences: text.occurrences[term], damping: damping)
             }
             return (text.row, rank)
+        }
+    }
+}
+
+extension ScannedTexts {
+    /// Reuses the scan by which the terms were counted for a restricted key, or returns nil if there was none.
+    /// - Parameter rows: some of the key's rows, in ascending order.
+    init?(matchesOf terms: [CountedTerm], among rows: [Int64]) {
+        guard terms.allSatisfy({ !$0.matches.isEmpty }) else { return nil }
+        var positions = terms.map { _ in 0 }
+        for row in rows.reversed() {
+            for term in terms.indices {
+                while positions[term] < terms[term].matches.count, terms[term].matches[positions[term]].row >= row {
+                    let match = terms[term].matches[positions[term]]
+                    positions[term] += 1
+                    guard match.row == row else { continue }
+                    if texts.last?.row != row {
+                        texts.append(Text(row: row, length: match.length, occurrences: terms.map { _ in 0 }))
+                    }
+                    texts[texts.count - 1].occurrences[term] = match.occurrences
+                }
+            }
         }
     }
 }

@@ -98,7 +98,7 @@ extension StoreReader {
         let all = try textTotals()
         let scorer = ScopedRank(
             rowCount: own?.count ?? all.rows, averageLength: own?.averageLength ?? all.averageLength,
-            matchCounts: own == nil ? terms.map(\.rows) : terms.indices.map(scanned.rowCount))
+            matchCounts: own == nil ? terms.map(\.rows) : terms.indices.map { scanned.matches(ofTerm: $0).count })
         return (scanned.texts, scorer)
     }
 

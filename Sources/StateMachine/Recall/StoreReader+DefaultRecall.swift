@@ -153,8 +153,9 @@ extension StoreReader {
         let phrases = counted.sorted { $0.rows < $1.rows }.filter { !$0.forms.isEmpty }
         guard share > 0, !phrases.isEmpty else { return WordScores() }
         let rare = rareTerms(phrases, rowsMax: rowsMax)
-        let scanned = try fewRows(passing: filter, view).flatMap { rows throws(StoreError) in
-            try scan(rows, for: phrases, readAnyway: near.count)
+        let scanned = try fewRows(passing: filter, view).flatMap { rows throws(StoreError) -> ScannedTexts? in
+            if let counted = ScannedTexts(matchesOf: phrases, among: rows) { return counted }
+            return try scan(rows, for: phrases, readAnyway: near.count)
         }
         let length = scanned == nil ? 1 : try averageTextLength()
         func bestRanks(_ words: [CountedTerm], _ join: FullTextQuery.Join = .any) throws(StoreError) -> [Int64: Double]
@@ -225,7 +226,7 @@ extension StoreReader {
         var left = max(wanted, Bounds.scored)
         try scorer.with(words.map(\.ranked), segmenter, averageLength: try averageTextLength()) {
             () throws(StoreError) in
-            try eachMatch(of: query, where: { view.directory.packed($0).map(filter.passes) ?? false }) {
+            try eachCachedMatch(of: query, where: { view.directory.packed($0).map(filter.passes) ?? false }) {
                 (row, occurrences) throws(StoreError) in
                 // Shorter rows score higher, so length 0 gives an upper bound without a lookup.
                 if scorer.rank(occurrences, length: 0) > best.least {
@@ -242,9 +243,13 @@ extension StoreReader {
     /// Scores the given rows in order by reading their text, until `Bounds.textBytes` is used up. Rows that contain no
     /// term are omitted.
     private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
+        let length = try averageTextLength()
+        if try fitsInCaches(), let scanned = try scan(Set(rows).sorted(), for: words, readAnyway: rows.count) {
+            return Dictionary(
+                uniqueKeysWithValues: scanned.ranks(by: words, averageLength: length).map { ($0.row, $0.rank) })
+        }
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-        let length = try averageTextLength()
         return try database.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
             () throws(StoreError) in
             var ranks: [Int64: Double] = [:]

@@ -24,7 +24,8 @@ extension StoreReader {
             }
             let isReadable: (Int64) -> Bool = { directory.packed($0).map(reach.passes) ?? false }
             for (offset, term) in counted.enumerated() {
-                var own = scanned?.rowCount(ofTerm: offset) ?? 0
+                counted[offset].matches = scanned?.matches(ofTerm: offset) ?? []
+                var own = counted[offset].matches.count
                 if scanned == nil, !term.forms.isEmpty {
                     own = try matchCount(of: term.forms, where: isReadable, limit: Bounds.ownRows)
                 }

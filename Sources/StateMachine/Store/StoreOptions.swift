@@ -29,8 +29,8 @@ public struct StoreOptions: Hashable, Sendable {
     /// The full-text index is written once this many texts have changed; 0 writes it at every commit. Until then, reads
     /// search those texts in memory.
     public var textTailEntriesMax = 2_048
-    /// Maximum memory for word counts (a quarter) and the tokens of scanned rows, in bytes; 0 keeps neither.
-    public var textCacheBytes = 64 << 20
+    /// Maximum memory for the tokens of scanned rows (half), posting lists (a third) and word counts; 0 keeps none.
+    public var textCacheBytes = 96 << 20
     /// Whether a thread fills those caches. Otherwise only recalls do, which is slow but deterministic.
     public var loadsTextsInBackground = false
     /// An idle store merges its full-text index once a fifth of its memories, and at least this many, have been
