@@ -1,3 +1,4 @@
+import Logging
 import Service
 import StateMachine
 import Synchronization
@@ -11,17 +12,29 @@ import Testing
     private final class Recorder: Sendable {
         let commands = Mutex([[UInt8]]())
         let timers = Mutex([@Sendable () -> Void]())
+        let warnings = Mutex(0)
+    }
+
+    private struct WarningCounter: LogHandler {
+        let recorder: Recorder
+        var metadata = Logger.Metadata()
+        var logLevel = Logger.Level.warning
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
+        }
+        func log(event: LogEvent) { recorder.warnings.withLock { $0 += 1 } }
     }
 
     private let recorder = Recorder()
     private let queue: TouchQueue
 
     init() throws {
-        queue = TouchQueue(clock: ManualClock()) { [recorder] work in
+        queue = TouchQueue(clock: ManualClock(), logger: Logger(label: "test")) { [recorder] work in
             recorder.timers.withLock { $0.append(work) }
         } propose: { [recorder] bytes, done in
             recorder.commands.withLock { $0.append(bytes) }
-            done()
+            done(true)
         }
         for _ in 0..<TouchQueue.burstRounds { queue.add(["first"], by: RecallCaller(), mayWait: true) }
         #expect(try takeProposed().count == TouchQueue.burstRounds)
@@ -57,6 +70,16 @@ import Testing
     @Test func `gathering does not fill the queue`() throws {
         for _ in 0..<30 { queue.add(Array(repeating: "c", count: 1_000), by: RecallCaller(), mayWait: true) }
         #expect(try takeProposed().joined().count == 30_000)
+    }
+
+    @Test func `unconfirmed touches are counted, and the first that extends a TTL is logged`() {
+        let logger = Logger(label: "test") { _ in WarningCounter(recorder: recorder) }
+        let failing = TouchQueue(clock: ManualClock(), logger: logger) { _, done in done(false) }
+        for (mayWait, warnings) in [(true, 0), (false, 1), (false, 1)] {
+            failing.add(["a", "b"], by: RecallCaller(), mayWait: mayWait)
+            #expect(recorder.warnings.withLock { $0 } == warnings)
+        }
+        #expect(failing.droppedCount == 6)
     }
 
     @Test func `a stopping node proposes what has gathered`() async throws {

@@ -1,3 +1,4 @@
+import Dispatch
 import StateMachine
 import Synchronization
 import Testing
@@ -32,8 +33,31 @@ import Testing
         }
     }
 
-    @Test func `a short read overtakes long reads, which end when their clients disconnect`() async throws {
-        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...12).map(FakeClient.init))
+    @Test(arguments: [(0.5, 3), (6.5, 7), (96, 16)])
+    func `as many reads run at once as the node has cores, within limits`(cores: Double, count: Int) async throws {
+        #expect(ReadScheduler.threadCount(forCores: cores) == count)
+        let scheduler = ReadScheduler(threads: count)
+        let arrivals = DispatchGroup()
+        for _ in 0..<count { arrivals.enter() }
+        let reads = (1...UInt64(count)).map { number in
+            Task {
+                try await scheduler.run(ReadContext(client: FakeClient(number))) { _ in
+                    arrivals.leave()
+                    return arrivals.wait(timeout: .now() + 30) == .success
+                }
+            }
+        }
+        for read in reads { #expect(try await read.value) }
+        await scheduler.stop()
+    }
+
+    @Test(arguments: [3, 16])
+    func `a short read overtakes long reads, which end when their clients disconnect`(threads: Int) async throws {
+        var options = StoreOptions()
+        options.readConnections = threads + 2
+        let service = try LocalService(options: options)
+        let scheduler = ReadScheduler(threads: threads)
+        let clients = (1...20).map(FakeClient.init)
         let reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
         #expect(try await scheduler.run(ReadContext(client: FakeClient(99))) { _ in 7 } == 7)

@@ -18,6 +18,8 @@ import Webhooks
 ///
 /// None of its components may be used after `stop`.
 struct NodeRuntime {
+    static let readThreadCount = ReadScheduler.threadCount(forCores: ResourceLimits().report?.cpuLimit ?? 1)
+
     let configuration: ServeConfiguration
     let directory: DataDirectory
     let store: MemoryStore
@@ -25,7 +27,7 @@ struct NodeRuntime {
     let reranking: NodeReranker
     let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let readers = ReadScheduler()
+    let readers = ReadScheduler(threads: readThreadCount)
     let resolvers = ResolverPool()
     let leaders = LeaderMonitor()
     let leaseTimer = LeaseTimer()
@@ -39,6 +41,7 @@ struct NodeRuntime {
     let transport: TCPTransport
     let certificates: CertificateReloader
     private let threads: Threads
+    private let logger: Logger
 
     /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
     init(
@@ -52,6 +55,7 @@ struct NodeRuntime {
         self.models = models
         self.reranking = reranking
         self.certificates = certificates
+        self.logger = logger
         gossip = Self.makeGossipDriver(
             configuration, disk: directory.logDisk, resolvers: resolvers, loop: clientLoops.next(), logger: logger)
         let loop = raftLoops.next()
@@ -157,7 +161,7 @@ struct NodeRuntime {
             tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: directory.storage.budget.commandBytesMax,
             startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, stopSignal: ending,
             storage: directory.storage, certificates: certificates, transport: transport, leaders: leaders,
-            logSyncs: directory.logSyncs, activity: activity)
+            logSyncs: directory.logSyncs, activity: activity, logger: logger)
         return ReplicatedMemoryService(node: node, store: store, readers: readers, context: nodeContext)
     }
 

@@ -119,6 +119,8 @@ public final class NodeServer: Sendable {
     private static func storeOptions(_ budget: StorageBudget, connections: Int) -> StoreOptions {
         var options = budget.fit(StoreOptions())
         options.loadsTextsInBackground = true
+        // The event loop and the loader of the caches read too.
+        options.readConnections = NodeRuntime.readThreadCount + 2
         options.pinnedReadsMax = DescriptorLimit.pinnedReadsMax(connections: connections)
         return options
     }

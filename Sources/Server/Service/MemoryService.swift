@@ -114,6 +114,7 @@ public struct NodeStatus: Sendable {
     public var resources: ResourceReport?
     /// The writes that wait on this node before they enter the log.
     public var queuedWrites = 0
+    public var droppedTouches = 0
     public var transport: TransportReport?
     public var leaders = LeaderReport()
     public var health = ClusterHealth(.unknown, voters: 0)

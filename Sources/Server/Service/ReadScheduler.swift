@@ -16,7 +16,8 @@ public final class ReadScheduler: @unchecked Sendable {
     }
     private typealias Queue = FairQueue<Job>
 
-    private static let threads = 3
+    /// Three let a short read pass two long ones. The event loop that serves clients cannot keep more than sixteen busy.
+    public static let threadCounts = 3...16
     private static let sweepInterval = Duration.milliseconds(100)
     /// The wall-clock limit of a short read. A read that waits for the disk uses no CPU time, but is still long.
     private static let shortTimeMax = Duration.milliseconds(40)
@@ -27,14 +28,19 @@ public final class ReadScheduler: @unchecked Sendable {
 
     private let condition = NSCondition()
     private let running = DispatchGroup()
-    private var queue = Queue(longSlots: threads - 1)
+    private var queue: Queue
     private var nextSweep = ContinuousClock.now
     private var eventLoopLoad = ThreadLoad(at: .now)
     private var isStopping = false
 
+    public static func threadCount(forCores cores: Double) -> Int {
+        min(max(Int(cores.rounded(.up)), threadCounts.lowerBound), threadCounts.upperBound)
+    }
+
     /// Starts the threads, which run until `stop` is called.
-    public init() {
-        for _ in 0..<Self.threads {
+    public init(threads: Int = threadCounts.lowerBound) {
+        queue = Queue(longSlots: threads - 1)
+        for _ in 0..<threads {
             running.enter()
             Thread.detachNewThread { [self] in
                 Self.prepareThread()

@@ -6,6 +6,7 @@ public struct RecallCaller: Hashable, Sendable {
     /// How far ahead a recall sets the expiry of a short-tier and a mid-tier memory. The values are those of v0.6.3.
     private static let shortStepSeconds: Int64 = 3_600
     private static let midStepSeconds: Int64 = 86_400
+    public static let lostExtensionWarning = "touches were dropped, so recalled memories may keep their earlier expiry"
 
     private let agentID: String?
     private let credential: Credential?

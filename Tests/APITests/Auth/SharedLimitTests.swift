@@ -1,4 +1,5 @@
 import JSON
+import Logging
 import Service
 import Synchronization
 import Testing
@@ -101,8 +102,10 @@ struct SharedLimitTests {
     }
 
     @Test func `one agent's touches do not crowd out another's, and each names its own agent`() throws {
-        let proposed = Mutex([(bytes: [UInt8], done: @Sendable () -> Void)]())
-        let queue = TouchQueue(clock: ManualClock()) { bytes, done in proposed.withLock { $0.append((bytes, done)) } }
+        let proposed = Mutex([(bytes: [UInt8], done: @Sendable (Bool) -> Void)]())
+        let queue = TouchQueue(clock: ManualClock(), logger: Logger(label: "test")) { bytes, done in
+            proposed.withLock { $0.append((bytes, done)) }
+        }
         for _ in 0..<30 { queue.add(Array(repeating: "r", count: 1_000), by: RecallCaller(agentID: "red")) }
         queue.add(["b"], by: RecallCaller(agentID: "blue"))
         var counts: [String: Int] = [:]
@@ -111,8 +114,9 @@ struct SharedLimitTests {
             if case .touch(let touch) = envelope.command {
                 counts[envelope.caller ?? "", default: 0] += touch.ids.count
             }
-            next.done()
+            next.done(true)
         }
         expectSame(counts, ["red": 11_000, "blue": 1])
+        expectSame(queue.droppedCount, 19_000)
     }
 }

@@ -1,3 +1,4 @@
+import Logging
 import RaftTCP
 import Service
 import Webhooks
@@ -18,5 +19,6 @@ struct NodeContext: Sendable {
     var leaders: LeaderMonitor
     var logSyncs: SyncTimes
     var activity: Activity
+    var logger: Logger
     var webhooks = WebhookCounters()
 }

@@ -1,4 +1,5 @@
 import Dispatch
+import Logging
 import Raft
 import Service
 import StateMachine
@@ -7,19 +8,25 @@ import Synchronization
 /// Batches the access-count updates (touches) of recalls into one command per caller.
 ///
 /// One round of commands is in flight at a time, and new touches wait for the next round. The queue is bounded and
-/// never delays a response. It does not retry: a lost touch costs only one access count, but a duplicate would make the
-/// count wrong.
+/// never delays a response. It does not retry, because a duplicate would make the count wrong. It counts the touches that
+/// it drops, and warns if they may have extended a TTL.
 ///
 /// Each round costs every node a sync and usually a commit. After a burst of rounds, touches that may wait therefore
 /// gather for a round every 100 ms.
 final class TouchQueue: Sendable {
-    private typealias Round = [(recaller: RecallCaller, ids: [String])]
+    /// Proposes a command, and reports whether it is known to be applied.
+    typealias Propose = @Sendable ([UInt8], @escaping @Sendable (_ isApplied: Bool) -> Void) -> Void
+    private typealias Round = [(recaller: RecallCaller, ids: [String], extendsTTL: Bool)]
 
     private struct State {
         var waiting: [RecallCaller: [String]] = [:]
         /// The keys of `waiting`, in round-robin order.
         var order: [RecallCaller] = []
+        /// The keys of `waiting` that have a touch which may extend a TTL.
+        var extending: Set<RecallCaller> = []
         var idCount = 0
+        var droppedCount = 0
+        var nextWarningNanoseconds: UInt64 = 0
         var commandsInFlight = 0
         /// Whether the queue must be emptied without a pause.
         var isUrgent = false
@@ -41,46 +48,72 @@ final class TouchQueue: Sendable {
                 let all = waiting.removeValue(forKey: recaller) ?? []
                 let ids = Array(all.prefix(TouchQueue.idsPerCommandMax))
                 idCount -= ids.count
+                let extendsTTL = extending.contains(recaller)
                 if ids.count < all.count {
                     waiting[recaller] = Array(all.dropFirst(ids.count))
                     order.append(recaller)
+                } else {
+                    extending.remove(recaller)
                 }
-                return (recaller, ids)
+                return (recaller, ids, extendsTTL)
             }
         }
     }
     private static let idLimit = SharedLimit(capacity: 20_000)
     private static let idsPerCommandMax = 1_000
     private static let commandsPerRoundMax = 64
+    private static let warningPauseNanoseconds: UInt64 = 60_000_000_000
     static let burstRounds = 32
 
     private let state = Mutex(State())
     private let clock: any Clock
-    private let propose: @Sendable ([UInt8], @escaping @Sendable () -> Void) -> Void
+    private let logger: Logger
+    private let propose: Propose
     private let afterPause: @Sendable (@escaping @Sendable () -> Void) -> Void
 
     init(
-        clock: any Clock,
+        clock: any Clock, logger: Logger,
         afterPause: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void = {
             DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(100), execute: $0)
         },
-        propose: @escaping @Sendable ([UInt8], @escaping @Sendable () -> Void) -> Void
+        propose: @escaping Propose
     ) {
         self.clock = clock
+        self.logger = logger
         self.afterPause = afterPause
         self.propose = propose
     }
 
+    /// The touches that did not fit, were refused, or were not confirmed in time.
+    var droppedCount: Int { state.withLock { $0.droppedCount } }
+
+    /// - Parameter mayWait: False if a touch may extend a TTL.
     func add(_ ids: [String], by recaller: RecallCaller, mayWait: Bool = false) {
+        var excess = 0
         update { state in
             let held = state.waiting[recaller]?.count ?? 0
             let taken = ids.prefix(Self.idLimit.available(held: held, total: state.idCount))
+            excess = ids.count - taken.count
             guard !taken.isEmpty else { return }
             if held == 0 { state.order.append(recaller) }
             state.waiting[recaller, default: []].append(contentsOf: taken)
             state.idCount += taken.count
-            if !mayWait { state.isUrgent = true }
+            guard !mayWait else { return }
+            state.isUrgent = true
+            state.extending.insert(recaller)
         }
+        if excess > 0 { recordDrop(of: excess, extendsTTL: !mayWait, because: "too many are waiting") }
+    }
+
+    private func recordDrop(of count: Int, extendsTTL: Bool, because reason: String) {
+        let now = clock.monotonicNanoseconds()
+        let warns = state.withLock { state in
+            state.droppedCount += count
+            guard extendsTTL, now >= state.nextWarningNanoseconds else { return false }
+            state.nextWarningNanoseconds = now + Self.warningPauseNanoseconds
+            return true
+        }
+        if warns { logger.warning("\(RecallCaller.lostExtensionWarning): \(reason)") }
     }
 
     /// Proposes all waiting touches, and waits up to a second for them. Call it before the node stops.
@@ -99,9 +132,14 @@ final class TouchQueue: Sendable {
             return (round, state.recentRounds > 0 && !exchange(&state.isTimerSet, with: true))
         }
         if setsTimer { afterPause { [weak self] in self?.pauseEnded() } }
-        for (recaller, ids) in round {
+        for (recaller, ids, extendsTTL) in round {
             let envelope = recaller.touch(ids, atNanoseconds: clock.wallNanoseconds())
-            propose(CommandCodec.encode(envelope)) { [weak self] in self?.update { $0.commandsInFlight -= 1 } }
+            propose(CommandCodec.encode(envelope)) { [weak self] isApplied in
+                if !isApplied {
+                    self?.recordDrop(of: ids.count, extendsTTL: extendsTTL, because: "the cluster did not confirm them")
+                }
+                self?.update { $0.commandsInFlight -= 1 }
+            }
         }
     }
 

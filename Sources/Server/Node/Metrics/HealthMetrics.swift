@@ -52,6 +52,8 @@ enum HealthMetrics {
         text.family("mneme_raft_log_sync_seconds", .histogram, "Duration of one sync of a log file.")
         text.samples("mneme_raft_log_sync_seconds", labels: node, logSyncs)
         gauge("raft_voters", "Number of voting members.", Double(status.members.count { $0.role == .voter }))
+        text.family("mneme_touches_dropped_total", .counter, "Accesses by recalls that may not have been recorded.")
+        text.sample("mneme_touches_dropped_total", labels: node, Double(status.droppedTouches))
         gauge("writes_queued", "Large writes that wait to enter the log.", Double(status.queuedWrites))
         if let resources = status.resources {
             gauge("cpu_limit_cores", "Cores that the node may use.", resources.cpuLimit)

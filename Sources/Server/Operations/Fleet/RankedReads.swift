@@ -217,8 +217,12 @@ extension MemoryOperations {
                 continue
             }
             Task { [toucher = caller.detached.claiming(caller.claim)] in
-                // A touch may be lost, as it may in one cluster when the leader changes.
-                _ = try? await ask(shard, call, as: toucher)
+                do { _ = try await ask(shard, call, as: toucher) } catch {
+                    if !mayWait {
+                        options.logger.warning(
+                            "\(RecallCaller.lostExtensionWarning): the shard \(shard) did not take them")
+                    }
+                }
             }
         }
     }
