@@ -441,6 +441,19 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+// SwiftPM recompiles a module only after a change in a direct dependency. One that sees a type through a re-export would
+// keep its old layout, and crash.
+let reexports: KeyValuePairs = [
+    "MnemeClient": "Client", "Client": "MnemeHTTPClient", "Raft": "RaftCore", "Federation": "LegacySync",
+    "Operations": "Service", "Operations": "StateMachine", "StateMachine": "MnemeCrypto", "StateMachine": "TextFormats",
+]
+for target in package.targets {
+    for (module, exported) in reexports {
+        let names = target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
+        if names.contains(module), !names.contains(exported) { target.dependencies.append(.byName(name: exported)) }
+    }
+}
+
 /// Removes every target and product that the named targets do not need.
 func keepOnly(_ names: [String], in package: Package) {
     var needed = names
