@@ -59,10 +59,7 @@ public final class NodeServer: Sendable {
         httpOptions.allowsPlain = tls.allowsPlainClients
         var directory = try DataDirectory.open(configuration)
         let (models, reranking) = try openModels()
-        let storeOptions = Self.storeOptions(directory.storage.budget, connections: httpOptions.connectionsMax)
-        let store = try MemoryStore.open(
-            directory: directory.storePath, options: storeOptions,
-            chooseModels: models.isOff ? nil : { models.begin($0, stored: $1) })
+        let store = try openStore(in: directory, models, connections: httpOptions.connectionsMax)
         let machine = MemoryMachine(store: store)
         let replicated = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
         if store.applied().index > 0, try directory.isLogMissing {
@@ -116,13 +113,17 @@ public final class NodeServer: Sendable {
         return end
     }
 
-    private static func storeOptions(_ budget: StorageBudget, connections: Int) -> StoreOptions {
-        var options = budget.fit(StoreOptions())
+    private func openStore(in directory: DataDirectory, _ models: NodeModels, connections: Int) throws -> MemoryStore {
+        var options = directory.storage.budget.fit(StoreOptions())
         options.loadsTextsInBackground = true
         // The event loop and the loader of the caches read too.
         options.readConnections = NodeRuntime.readThreadCount + 2
         options.pinnedReadsMax = DescriptorLimit.pinnedReadsMax(connections: connections)
-        return options
+        let store = try MemoryStore.open(
+            directory: directory.storePath, options: options,
+            chooseModels: models.isOff ? nil : { models.begin($0, stored: $1) })
+        do { try store.countCommonWords() } catch { logger.warning("the first recalls may be slow: \(error)") }
+        return store
     }
 
     /// Whether `run` failed because of a setting or a file that a setting names, so that a restart would fail too.

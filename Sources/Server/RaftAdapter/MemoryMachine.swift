@@ -58,6 +58,7 @@ public final class MemoryMachine: ReplicatedStateMachine {
     public var isHousekeepingUrgent: Bool { store.isCompactionUrgent }
 
     public func runHousekeeping() throws(StateMachineError) -> Bool {
+        defer { store.preloadCaches() }
         do throws(StoreError) { return try store.compactStep() == .vacuumed } catch { throw failure(error) }
     }
 

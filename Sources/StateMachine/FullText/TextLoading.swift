@@ -1,6 +1,7 @@
 import Dispatch
 
-// The text caches are loaded in short steps once recalls miss them, so that neither a start nor a write waits.
+// The text caches are loaded in short steps once recalls miss them or the node is idle, so that neither a start nor a
+// write waits.
 
 extension StoreReader {
     /// Loads one step if reads have missed the caches often enough. That is all that a small store needs.
@@ -18,7 +19,8 @@ extension StoreReader {
             defer { rows.reset() }
             try rows.bind(1, loaded)
             var (texts, bytes) = ([TokenSequence](), 0)
-            let snapshot = index.rowTexts.heapBytes > 0 && index.rowTexts.hasRoom ? snapshotRowCache : nil
+            let wantsTexts = index.rowTexts.heapBytes > 0 || index.wasPreloaded.load(ordering: .relaxed)
+            let snapshot = wantsTexts && index.rowTexts.hasRoom ? snapshotRowCache : nil
             while try rows.step() {
                 let (text, row) = (TokenSequence(rows, segmenter), rows.int64(3))
                 if let snapshot, let packed = snapshot[row],
@@ -36,7 +38,45 @@ extension StoreReader {
 }
 
 extension MemoryStore {
-    /// Finishes on another thread the load that a read has begun.
+    private static let sampledRows = 256
+    private static let commonWordsMax = 128
+
+    /// Counts the words that a sample suggests are in at least `rowsMin` rows. Call it before serving: counting one takes
+    /// as long as many recalls, so the first recalls would wait for each other until they are refused.
+    public func countCommonWords(rowsMin: Int = 50_000) throws(StoreError) {
+        let total = index.state.withLock { $0.directory.count }
+        guard total >= 4 * rowsMin else { return }
+        try readCommitted { (reader) throws(StoreError) in
+            var occurrences: [String: Int] = [:]
+            for step in 0..<Int64(Self.sampledRows) {
+                let first = reader.allocatedRowCount * step / Int64(Self.sampledRows)
+                let text = try reader.database.row(
+                    "SELECT substr(content, 1, 2000) FROM memories WHERE row > ?1 ORDER BY row LIMIT 1",
+                    [.integer(first)]
+                ) { $0.text(0).lowercased() }
+                let words = (text ?? "").split { !$0.isLetter && !$0.isNumber }
+                for word in Set(words) { occurrences[String(word), default: 0] += 1 }
+            }
+            let common = occurrences.filter { $0.value * total >= rowsMin * Self.sampledRows }
+            for (word, _) in common.sorted(by: { $0.value > $1.value }).prefix(Self.commonWordsMax) {
+                _ = try reader.matchCount(of: [word])
+            }
+        }
+    }
+
+    /// Starts to load the caches of a large store, once, so that its first requests do not compete with that. A store
+    /// without an embedding model may never be recalled from, and loaded caches add to the cost of each write.
+    public func preloadCaches() {
+        let index = self.index
+        let isWorthwhile = index.state.withLock { $0.directory.count >= options.preloadRowsMin && !$0.models.isEmpty }
+        guard options.loadsTextsInBackground, isWorthwhile, !index.wasPreloaded.exchange(true, ordering: .relaxed)
+        else { return }
+        index.statistics.requestLoader()
+        continueLoading(index.statistics)
+        preloadSimilarTitles(isForced: true)
+    }
+
+    /// Runs the requested steps of loading on another thread.
     func continueLoading(_ statistics: TextStatistics) {
         guard options.loadsTextsInBackground, statistics.beginLoader() else { return }
         DispatchQueue.global().async { [self] in

@@ -119,7 +119,9 @@ final class TitleLookups: @unchecked Sendable {
     }
 
     /// Whether the caller is to run `preload`. It is true once.
-    func takePreload() -> Bool { lock.withLock { _ in loadsUntilPreload ?? 1 <= 0 && loadsUntilPreload.take() != nil } }
+    func takePreload(isForced: Bool = false) -> Bool {
+        lock.withLock { _ in (isForced || loadsUntilPreload ?? 1 <= 0) && loadsUntilPreload.take() != nil }
+    }
 
     /// Loads the lookups of the small namespaces with the newest rows.
     /// - Parameter load: Reads them from a snapshot that begins during the call.
@@ -184,9 +186,7 @@ extension MemoryStore {
         if let ids = similarTitles(query) { return ids }
         let query = inStoredSpelling(query)
         guard query.isReadable else { return [] }
-        if options.loadsTextsInBackground, titleLookups.takePreload() {
-            DispatchQueue.global().async { [self] in preloadSimilarTitles() }
-        }
+        preloadSimilarTitles(isForced: false)
         return try titleLookups.ids(for: query) { (namespace) throws(StoreError) in
             try readCommitted(until: interruption) { (reader) throws(StoreError) in
                 try reader.titleLookup(of: namespace)
@@ -194,7 +194,12 @@ extension MemoryStore {
         }
     }
 
-    private func preloadSimilarTitles() {
+    func preloadSimilarTitles(isForced: Bool) {
+        guard options.loadsTextsInBackground, titleLookups.takePreload(isForced: isForced) else { return }
+        DispatchQueue.global().async { [self] in loadSmallNamespaces() }
+    }
+
+    private func loadSmallNamespaces() {
         do {
             try titleLookups.preload(from: pool.index.state.withLock { $0.directory }) { (names) throws(StoreError) in
                 try readCommitted { (reader) throws(StoreError) in try reader.titleLookups(of: names) }

@@ -33,6 +33,8 @@ public struct StoreOptions: Hashable, Sendable {
     public var textCacheBytes = 96 << 20
     /// Whether a thread fills those caches. Otherwise only recalls do, which is slow but deterministic.
     public var loadsTextsInBackground = false
+    /// From this many memories on, `preloadCaches` starts that thread before a recall has missed them.
+    var preloadRowsMin = 20_000
     /// An idle store merges its full-text index once a fifth of its memories, and at least this many, have been
     /// removed.
     public var mergeRowsMin: Int64 = 1_000
