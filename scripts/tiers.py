@@ -31,7 +31,7 @@ SLOW_TESTS = {
 # The tests of the Python adapters. They need the frameworks, which are slow to install and to import.
 ADAPTERS = [
     "test_langgraph_checkpointer", "test_langgraph_store", "test_openai_agents", "test_pydantic_ai", "test_anthropic",
-    "test_adapter_arguments", "test_large_records", "test_large_chats", "test_lifetime"]
+    "test_adapter_arguments", "test_large_records", "test_large_chats", "test_lifetime", "test_histories"]
 ADAPTER_FILES = [f"clients/python/tests/{name}.py" for name in ADAPTERS]
 # It makes thousands of calls.
 ARGUMENTS_FILE = "clients/python/tests/test_arguments.py"

@@ -148,7 +148,7 @@ def test_a_list_of_host_names_is_not_a_directory() -> None:
 
 def test_a_partly_failed_call_reports_what_it_did(client: Client, node: Node, name: str) -> None:
     with pytest.raises(mnemedb.InvalidRequest, match="after 1 ") as caught:
-        client.remember_many(["one", "x" * 70_000, "three"], namespace=name)
+        client.remember_many(["one", {"role": "user", "name": "x" * 70_000, "content": "two"}], namespace=name)
     [one] = client.list(namespace=name)
     assert [result.id for result in pickle.loads(pickle.dumps(caught.value)).completed] == [one.id]
 
@@ -220,3 +220,13 @@ def test_a_key_file_is_read_again_after_a_refusal(tmp_path: Path, monkeypatch: p
             assert client.records.append("log", 1) == next(watch).key
     finally:
         node.kill()
+
+
+@pytest.mark.parametrize("size", [10, 1000])
+def test_an_error_quotes_no_misplaced_secret(size: int) -> None:
+    pem = f"-----BEGIN PRIVATE KEY-----\n{'hidden' * size}\n-----END PRIVATE KEY-----\n"
+    calls = [("localhost", {name: pem}) for name in ("ca", "cert", "certs", "key")]
+    for url, options in [*calls, ("localhost", {"cert": (pem, pem)}), ("eyJ" + "hidden" * 7, {})]:
+        with pytest.raises(ValueError) as caught:
+            mnemedb.connect(url, **options)
+        assert "hidden" not in str(caught.value)

@@ -177,6 +177,33 @@ def test_many_texts_and_messages(client: Client, name: str) -> None:
     assert [(m.metadata.get("role"), m.tags) for m in memories if m.expires_at] == [(None, ["a"]), ("user", ["a"])]
 
 
+@pytest.mark.parametrize("text", ["\x1b[31mfailed", "50%\r100%", "é" * 32_769], ids=["colour", "return", "long"])
+def test_a_text_that_cannot_be_stored_is_found_before_the_first_write(client: Client, name: str, text: str) -> None:
+    with pytest.raises(mnemedb.InvalidRequest, match="item 1"):
+        client.remember_many(["one", {"role": "user", "content": text}], namespace=name)
+    assert client.count(namespace=name) == 0
+    assert client.remember_many(["a\r\nb", {"role": "tool", "content": text}, "two"], namespace=name).skipped == [1]
+    assert client.count(namespace=name) == 2
+
+
+def test_rarer_forms_of_messages(client: Client, name: str) -> None:
+    items = [
+        "page\f",
+        {"type": "human", "data": {"content": "saved"}},
+        {"role": "user", "content": "", "parts": [{"text": "part"}, {"functionCall": {"name": "f"}}]},
+        {"role": "tool", "content": {"degrees": 15}},
+    ]
+    assert client.remember_many(items, namespace=name).skipped == [3]
+    assert {memory.content for memory in client.list(namespace=name)} == {"page", "saved", "part"}
+    with pytest.raises(mnemedb.InvalidRequest, match="phone_call"):
+        client.remember_many([{"type": "phone_call", "content": "Ada rang"}], namespace=name)
+
+
+def test_half_of_a_character_is_replaced(client: Client, name: str) -> None:
+    client.remember("tea \ud83c", namespace=name)
+    assert [memory.content for memory in client.recall("tea \ud83c", namespace=name)] == ["tea \ufffd"]
+
+
 def test_count_forget_and_erase_by_user(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_memories, "_LIST_LIMIT_MAX", 2)
     with mnemedb.temporary() as db:

@@ -22,7 +22,7 @@ from ._errors import (
 )
 from ._leases import Lease, LeaseStatus
 from ._local import stop
-from ._memories import History, Memory, Remembered, Stored, Version
+from ._memories import History, Memory, Remembered, RememberedList, Stored, Version
 from ._records import (
     Append,
     AsyncRecords,
@@ -48,7 +48,7 @@ __all__ = [
     "Append", "ApprovalPending", "AsyncClient", "AsyncRecords", "AsyncWatch", "Change", "Check", "Client", "Conflict",
     "Delete", "DeletePrefix", "Erasure", "Error", "Find", "Get", "History", "InvalidRequest", "Lease", "LeaseLost",
     "LeaseStatus", "LeaseTaken", "Memory", "NotFound", "OutcomeUnknown", "Page", "PermissionDenied", "Pop",
-    "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered", "Space", "StartFailed", "Step",
-    "StepResult", "Stored", "Target", "Unavailable", "Version", "Watch", "client_for", "connect", "connect_async",
-    "open", "open_async", "stop", "temporary",
+    "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered", "RememberedList", "Space",
+    "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable", "Version", "Watch", "client_for", "connect",
+    "connect_async", "open", "open_async", "stop", "temporary",
 ]  # fmt: skip

@@ -16,6 +16,8 @@ TLSFiles = tuple[FilePath | None, FilePath | tuple[FilePath, FilePath] | None, F
 """The arguments of `tls_context`."""
 
 _DEFAULT_PORT = 9077
+# An API key or a token would pass for a host name or a path, which errors quote.
+_SECRET = re.compile(r"mneme_[0-9a-f]{64}|eyJ[\w.-]{32,}")
 _FORMS = "use HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:/PATH, or mnemedb.open() for a directory"
 
 
@@ -49,7 +51,7 @@ def _parse(text: str, prefers_tls: bool) -> Endpoint:
     # The errors do not quote the address, because it may contain a key, or be one that was passed by mistake.
     if text.startswith("unix:/"):
         return Endpoint(text)
-    if re.search("[@?#]", text):
+    if re.search("[@?#]", text) or _SECRET.search(text):
         raise ValueError("the address of a node must not contain credentials or a query; pass a key as key=")
     has_scheme = "://" in text
     try:
@@ -88,19 +90,22 @@ def tls_context(
     ca: FilePath | None, cert: FilePath | tuple[FilePath, FilePath] | None, certs: FilePath | None
 ) -> ssl.SSLContext:
     """Returns the TLS settings. `ca` and `cert` take precedence over the files in the directory `certs`."""
+    # The errors do not quote a path, which may be the text of a private key.
     if certs:
         directory = Path(certs)
         ca = ca or directory / "ca.crt"
-        if not cert and (directory / "tls.crt").exists():
+        if not cert and os.path.exists(directory / "tls.crt"):
             cert = (directory / "tls.crt", directory / "tls.key")
     try:
         context = ssl.create_default_context(cafile=ca) if ca else httpx.create_ssl_context()
     except OSError as error:
-        raise ValueError(f"cannot read CA certificates in PEM format from {ca or 'SSL_CERT_FILE'}: {error}") from None
+        source = "ca or certs" if ca else "SSL_CERT_FILE"
+        raise ValueError(f"cannot read CA certificates from the PEM file of {source}: {error.strerror}") from None
     if cert:
         chain, key = (cert, None) if isinstance(cert, str | os.PathLike) else cert
         try:
             context.load_cert_chain(chain, key)
         except OSError as error:
-            raise ValueError(f"cannot read the client certificate {chain} and its key in PEM format: {error}") from None
+            advice = "cert must be the path of a PEM file, or two paths"
+            raise ValueError(f"cannot read the client certificate and its key: {error.strerror}; {advice}") from None
     return context

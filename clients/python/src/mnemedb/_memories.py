@@ -10,8 +10,9 @@ from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Any, Literal
 
-from ._arguments import OMITTED, WrongType, checked
+from ._arguments import OMITTED, checked
 from ._errors import Conflict, Error, InvalidRequest, NotFound, OutcomeUnknown, reporting
+from ._messages import read_message
 from ._session import Reply, Session, several_writes
 from ._values import (
     Erasure,
@@ -25,6 +26,7 @@ from ._values import (
     segment,
     text_list,
     time_text,
+    well_formed,
     whole,
 )
 
@@ -97,6 +99,13 @@ class Remembered(Result):
     """Set if the text looks like a credential."""
 
 
+class RememberedList(list[Remembered]):
+    """The results of `remember_many`, in order."""
+
+    skipped: list[int]
+    """The indexes of the items that have no result, such as tool calls."""
+
+
 @dataclass(frozen=True)
 class Stored(Result):
     """The memory that `store` created or updated."""
@@ -161,18 +170,10 @@ def _conditions(if_version: int | None, if_absent: bool = False) -> dict[str, st
     return headers | ({"If-None-Match": "*"} if if_absent else {})
 
 
-def _message(item: Any) -> tuple[str, dict[str, Any]]:
-    """Returns the text and the metadata of a text or a chat message."""
-    if isinstance(item, str) and item.strip():
-        return item, {}
-    if not isinstance(item, Mapping) or "role" not in item or not item.keys() & {"content", "tool_calls"}:
-        raise WrongType("each item must be a text that is not blank, or a dict with role and content", 400)
-    content = "" if item.get("content") is None else item["content"]
-    parts = content if isinstance(content, list) else [content]
-    texts: list[Any] = [part.get("text") if isinstance(part, Mapping) else part for part in parts]
-    if not all(isinstance(text, str) for text in texts):
-        raise WrongType("a memory holds only text; remove the other parts of the message, or store it as a record", 400)
-    return "\n".join(texts), given(role=item["role"], name=item.get("name"))
+def _fields(**fields: Any) -> dict[str, Any]:
+    """Returns the given fields of a request, with its texts well formed."""
+    texts = ("title", "content", "context")
+    return {name: well_formed(value) if name in texts else value for name, value in given(**fields).items()}
 
 
 def _has_empty_part(filter: Any) -> bool:
@@ -234,7 +235,7 @@ class Memories:
         """
         await self._check_author(metadata)
         own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
-        body = given(
+        body = _fields(
             content=content, namespace=namespace, metadata=own or None, tags=text_list(tags) or None,
             ttl_secs=whole(ttl_secs),
         )  # fmt: skip
@@ -245,30 +246,32 @@ class Memories:
     @checked
     async def remember_many(
         self,
-        items: Iterable[str | Mapping[str, Any]],
+        items: Iterable[object],
         *,
         namespace: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         tags: Tags | None = None,
         ttl_secs: int | None = None,
         idempotency_key: str | None = None,
-    ) -> builtins.list[Remembered]:
+    ) -> RememberedList:
         """Remembers texts or chat messages in order, each as one memory. A message's role and name become metadata.
 
-        A message without text, such as a tool call, has no result. After an error the earlier items stay stored, and
-        its `completed` has their results. Repeating the call doubles none.
+        Tool calls and reasoning are left out, and `skipped` lists the items that have nothing else. All items are
+        checked first. After a later error the earlier ones stay stored, and its `completed` has their results.
+        Repeating the call doubles none.
         """
-        messages, tags = [_message(item) for item in items], text_list(tags)
-        results: builtins.list[Remembered] = []
-        total = sum(1 for text, _ in messages if text.strip())
+        messages = [read_message(item, number) for number, item in enumerate(items)]
+        tags = text_list(tags)
+        results = RememberedList()
+        results.skipped = [number for number, message in enumerate(messages) if not message]
+        total = len(messages) - len(results.skipped)
         with reporting(results, f"of {total} texts"), several_writes(idempotency_key) as keys:
-            for text, speaker in messages:
-                if text.strip():
-                    result = await self.remember(
-                        text, namespace=namespace, metadata={**speaker, **(metadata or {})}, tags=tags,
-                        ttl_secs=ttl_secs, idempotency_key=next(keys),
-                    )  # fmt: skip
-                    results.append(result)
+            for text, speaker in filter(None, messages):
+                result = await self.remember(
+                    text, namespace=namespace, metadata={**speaker, **(metadata or {})}, tags=tags, ttl_secs=ttl_secs,
+                    idempotency_key=next(keys),
+                )  # fmt: skip
+                results.append(result)
         return results
 
     @checked
@@ -296,7 +299,7 @@ class Memories:
         tier. With `patch`, the given fields change, as in `update`, and the others and the tier stay.
         """
         await self._check_author(metadata)
-        body = given(
+        body = _fields(
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, ttl_secs=whole(ttl_secs),
         )  # fmt: skip
@@ -352,7 +355,7 @@ class Memories:
         if limit > _RECALL_LIMIT_MAX:
             raise ValueError(f"recall returns at most {_RECALL_LIMIT_MAX} memories; lower limit, or use list()")
         offset = datetime.now().astimezone().utcoffset()
-        body = given(
+        body = _fields(
             context=query, namespace=namespace, subtree=subtree or None, filter=filter, tags=text_list(tags),
             since=time_text(since), until=time_text(until, is_end=True), limit=limit, budget_tokens=budget_tokens,
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
@@ -382,7 +385,7 @@ class Memories:
         idempotency_key: str | None = None,
     ) -> Memory:
         """Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one."""
-        body = given(content=content, title=title, tags=text_list(tags), metadata=metadata)
+        body = _fields(content=content, title=title, tags=text_list(tags), metadata=metadata)
         await self._check_author(metadata)
         path = f"/api/v2/memories/{await self._id(id)}/correct"
         return _versioned(await self._session.write("POST", path, body, idempotency_key))
@@ -475,7 +478,7 @@ class Memories:
         idempotency_key: str | None = None,
     ) -> Memory:
         """Changes the given fields of a memory, and returns it."""
-        body = given(
+        body = _fields(
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, expires_at=time_text(expires_at),
         )  # fmt: skip

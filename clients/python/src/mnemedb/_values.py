@@ -91,6 +91,11 @@ def encode(value: Any) -> bytes:
     return text.encode("utf-8", "backslashreplace")
 
 
+def well_formed(text: str) -> str:
+    """Replaces each half of a character, as cutting a text in UTF-16 leaves it, with U+FFFD."""
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+
+
 def segment(name: str) -> str:
     """Returns a name as one segment of a path. Dots are escaped too, because `..` would remove a segment."""
     if not name:
