@@ -97,6 +97,7 @@ STEPS = [
     Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, requires=HISTORY),
 
     campaign("mcp-clients"),
+    Step("javascript", "MNEME_EXECUTABLE=.build/release/mneme scripts/test-typescript runtimes", requires=CONTAINERS),
     Step("agent-clients", "Tests/Integration/AgentClients/run", Load.EXCLUSIVE, requires=AGENT_CLIENTS),
     campaign("try-sign-in", requires=DEBIAN),
     Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),

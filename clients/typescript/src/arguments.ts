@@ -23,6 +23,8 @@ const oneOrMore = (item: Rule): Rule => (value, name) =>
 const some = (items: Rule) => rule("given and not empty", (value) => value?.length !== 0, items);
 
 export const text = rule("a string that is not blank", matches(/\S/));
+/** A text of a memory or a query. Half of a character, as `slice` can leave it, becomes U+FFFD. */
+export const prose: Rule = (value, name) => text(value, name).replace(/\p{Surrogate}/gu, "\uFFFD");
 export const anyText = rule("a string", (value) => typeof value === "string");
 export const array = rule("an array", Array.isArray, (value) => Array.from(value));
 // The getters and inherited members of any other object would be left out.
@@ -60,14 +62,14 @@ export function segment(value: string, name: string): string {
 
 /** Options that select or guard data. Unlike the others, they must not be present and undefined. */
 const SELECTORS: Partial<Record<string, Rule>> = {
-  namespace: text, tag: text, agentId: word, after: text, query: text, ifVersion: version,
+  namespace: text, tag: text, agentId: word, after: text, query: prose, ifVersion: version,
   space: some(labels), prefix: some(labels), key: anyText, keyPrefix: label, keyFrom: anyText, keyBefore: anyText,
   filter: (value, name) => stringify(object(value, name), true) && value,
   ifLease: (value, name) => rule("a lease or its condition", matches(/.\/\d+$/))(value?.condition ?? value, name),
 };
 
 const SETTINGS: Record<string, Rule> = {
-  title: text, content: text, text: anyText, cursor: text, op: text, idempotencyKey: word,
+  title: prose, content: prose, text: anyText, cursor: text, op: text, idempotencyKey: word,
   executable: text, ca: text, certs: text, cert: some(oneOrMore(text)),
   tags: oneOrMore(text), metadata: object, since: time, until: time, expiresAt: time,
   priority: count, limit: count, offset: count, depth: count, budgetTokens: count, waitSecs: count,

@@ -2,12 +2,12 @@
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import * as http from "node:http";
 import * as https from "node:https";
-import { connect } from "node:net";
 import { basename, dirname } from "node:path";
 import { createSecureContext } from "node:tls";
-import type { SecureContext } from "node:tls";
+import type { Certificates } from "node:tls";
 import { text } from "./arguments.js";
 import type { ConnectOptions } from "./types.js";
+import { abortable } from "./waiting.js";
 
 const FORMS = "use HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:/PATH, or open() for a directory";
 
@@ -28,37 +28,42 @@ export interface HttpResponse {
 /** One node. `name` is its URL, or `unix:` and the path of its socket. */
 export class Endpoint {
   readonly name: string;
+  readonly #socket?: string;
   readonly #agent?: http.Agent;
 
-  constructor(name: string, secureContext?: SecureContext) {
+  constructor(name: string, certificates?: Certificates) {
     this.name = name;
     if (name.startsWith("unix:")) {
-      const createConnection = () => connectToSocket(name.slice("unix:".length));
-      this.#agent = Object.assign(new http.Agent({ keepAlive: true }), { createConnection });
-    } else if (secureContext && name.startsWith("https:")) {
-      this.#agent = new https.Agent({ keepAlive: true, secureContext });
+      this.#socket = name.slice("unix:".length);
+      this.#agent = new http.Agent({ keepAlive: true });
+    } else if (certificates && name.startsWith("https:")) {
+      this.#agent = new https.Agent({ keepAlive: true, ...certificates });
     }
   }
 
   /** Uses `fetch`, except for what it cannot do: sockets, certificates, and waiting for more than five minutes. */
   async send(target: string, request: HttpRequest, waitsLong: boolean): Promise<HttpResponse> {
-    const url = (this.name.startsWith("unix:") ? "http://localhost" : this.name) + target;
+    // A runtime that ignored `socketPath` would send the request to this host, which cannot exist.
+    const url = (this.#socket ? "http://socket.invalid" : this.name) + target;
     const decoder = new TextDecoder();
     const decoded = (part?: { value?: Uint8Array }) => part?.value && decoder.decode(part.value, { stream: true });
     if (!this.#agent && !waitsLong) {
-      const { status, headers, body } = await fetch(url, { ...request, redirect: "manual" });
+      const { status, headers, body } = await fetch(url, { ...request, redirect: "manual", cache: "no-store" });
       const reader = body?.getReader();
       // `fetch` follows the signal through a weak reference, which may be collected while the body is read.
       request.signal.addEventListener("abort", () => reader?.cancel().catch(() => {}));
       const read = async () => decoded(await reader?.read());
       return { status, header: (name) => headers.get(name) ?? undefined, read };
     }
-    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      const protocol = url.startsWith("https:") ? https : http;
-      protocol.request(url, { ...request, agent: this.#agent }, resolve).on("error", reject).end(request.body);
+    const send = (options: object) => new Promise<http.IncomingMessage>((resolve, reject) => {
+      (url.startsWith("https:") ? https : http).request(url, { ...request, ...options, agent: this.#agent }, resolve)
+        .on("error", reject).end(request.body);
     });
+    const sendTo = (socketPath: string) => send({ socketPath, headers: { ...request.headers, Host: "localhost" } });
+    // Under Bun, an aborted request reports no error.
+    const response = await abortable(this.#socket ? withShortPath(this.#socket, sendTo) : send({}), request.signal);
     const parts = response[Symbol.asyncIterator]();
-    const read = async () => decoded(await parts.next());
+    const read = async () => decoded(await abortable(parts.next(), request.signal));
     return { status: response.statusCode ?? 0, header: (name) => response.headers[name]?.toString(), read };
   }
 
@@ -68,11 +73,11 @@ export class Endpoint {
 }
 
 /** A socket address holds about 100 bytes, so a longer path is reached through a descriptor of its directory. */
-function connectToSocket(path: string): unknown {
-  if (Buffer.from(path).length < 100) return connect(path);
+async function withShortPath<T>(path: string, use: (path: string) => Promise<T>): Promise<T> {
+  if (Buffer.from(path).length < 100) return use(path);
   const directory = openSync(dirname(path), "r");
   try {
-    return connect(`/proc/self/fd/${directory}/${basename(path)}`);
+    return await use(`/proc/self/fd/${directory}/${basename(path)}`);
   } finally {
     closeSync(directory);
   }
@@ -82,13 +87,14 @@ function connectToSocket(path: string): unknown {
 export function parseEndpoints(urls: unknown, options: ConnectOptions): Endpoint[] {
   const list = typeof urls === "string" && !urls.startsWith("unix:") ? urls.split(",").filter(Boolean) : [urls].flat();
   if (list.length === 0) throw new TypeError(`no address of a node was given; ${FORMS}`);
-  const tls = tlsContext(options);
+  const tls = readCertificates(options);
   return list.map((url) => new Endpoint(normalized(text(url, "an address").trim(), tls ? "https" : "http"), tls));
 }
 
 function normalized(address: string, scheme: string): string {
   if (address.startsWith("unix:/")) return address;
-  // The error does not quote the address, because it may contain a key.
+  // The errors do not quote the address, because it may contain a key. A key alone would pass for a host name.
+  if (/mneme_[0-9a-f]{64}|eyJ[\w.-]{32,}/.test(address)) throw new TypeError("pass a key as the option key");
   const match = /^(https?:\/\/)?(\w[\w.-]*|\[[\da-f:.]+\])(:\d+)?(\/[^@?#\s]*)?$/i.exec(address);
   const [, given, host = "", port, path = ""] = match ?? [];
   try {
@@ -98,13 +104,27 @@ function normalized(address: string, scheme: string): string {
   }
 }
 
-function tlsContext({ ca, cert, certs = process.env.MNEME_CERTS }: ConnectOptions): SecureContext | undefined {
+function readCertificates({ ca, cert, certs = process.env.MNEME_CERTS }: ConnectOptions): Certificates | undefined {
+  if (certs?.includes("-----BEGIN ")) throw new TypeError("certs must be a directory; ca and cert take PEM text");
   if (certs) {
     ca ??= `${certs}/ca.crt`;
     if (existsSync(`${certs}/tls.crt`)) cert ??= [`${certs}/tls.crt`, `${certs}/tls.key`];
   }
   if (!ca && !cert) return undefined;
   const [chain, key] = [cert].flat();
-  const read = (path?: string) => path && readFileSync(path, "utf8");
-  return createSecureContext({ ca: read(ca), cert: read(chain), key: read(key ?? chain) });
+  const certificates = { ca: readPem(ca, "ca"), cert: readPem(chain, "cert"), key: readPem(key ?? chain, "cert") };
+  // This only checks them. Bun ignores a context, so the agent gets the texts.
+  createSecureContext(certificates);
+  return certificates;
+}
+
+function readPem(source: string | undefined, option: string): string | undefined {
+  if (!source || source.includes("-----BEGIN ")) return source;
+  try {
+    return readFileSync(source, "utf8");
+  } catch (error) {
+    // A system error has the path, which may be a private key in another encoding.
+    const { code } = error as { code?: string };
+    throw Object.assign(new Error(`cannot read the file of the option ${option} or certs: ${code}`), { code });
+  }
 }

@@ -1,13 +1,13 @@
-import { anyText, array, fields, object, segment, someTags, text, UNKNOWN_VERSION, version, WRITE }
-  from "./arguments.js";
+import { array, fields, prose, segment, someTags, text, UNKNOWN_VERSION, version, WRITE } from "./arguments.js";
 import { Conflict, InvalidRequest, MnemeError, NotFound } from "./errors.js";
+import { readMessage } from "./messages.js";
 import type { Reply } from "./responses.js";
 import { newKey } from "./session.js";
 import type { Session } from "./session.js";
 import type {
-  CallOptions, ChatMessage, CorrectOptions, Erasure, Fields, History, IfVersion, ListOptions, Memory, MemoryVersion,
-  Page, RecallOptions, Remembered, RememberOptions, ScoredMemory, Selection, Stored, StoreOptions, UpdateOptions,
-  Version, WriteOptions,
+  CallOptions, ChatItem, CorrectOptions, Erasure, Fields, History, IfVersion, ListOptions, Memory, MemoryVersion, Page,
+  RecallOptions, Remembered, RememberedList, RememberOptions, ScoredMemory, Selection, Stored, StoreOptions,
+  UpdateOptions, Version, WriteOptions,
 } from "./types.js";
 import { decode, newPage, stringify } from "./values.js";
 
@@ -83,18 +83,6 @@ function extend<T>(page: Page<T>, request: Fields, { body, position }: Reply): P
   return page;
 }
 
-/** Returns the request for an item of `rememberMany`, or none for a message without text. */
-function itemRequests(item: string | ChatMessage, shared: Fields): Fields[] {
-  if (typeof item === "string") return [{ ...shared, content: text(item, "a text") }];
-  const { role, name, content: parts } = object(item, "an item that is not a string");
-  if (parts === undefined && !("tool_calls" in item)) throw new TypeError("a message must have content");
-  const metadata = { role: text(role, "role"), ...(name ? { name } : {}), ...shared.metadata };
-  const content = Array.isArray(parts)
-    ? parts.map((part) => anyText(part?.text, "the text of each part of a message")).join("\n")
-    : anyText(parts ?? "", "content");
-  return content.trim() ? [{ ...shared, metadata, content }] : [];
-}
-
 /** The methods of `Client` for memories. An id is whole, or a unique prefix of at least 6 characters. */
 export class Memories {
   readonly #session: Session;
@@ -106,24 +94,27 @@ export class Memories {
 
   /** Stores a text. It replaces no other, and the same text, tags and metadata again give the same memory. */
   async remember(content: string, options: RememberOptions = {}): Promise<Remembered> {
-    const request = { ...fields(options, REMEMBER), content: text(content, "content") };
+    const request = { ...fields(options, REMEMBER), content: prose(content, "content") };
     return this.#remember(await this.#withoutAuthor(request, options), options);
   }
 
   /**
-   * Remembers texts or chat messages in order. `role` and `name` become metadata, and a message without text is
-   * skipped. After an error the items in its `completed` remain, and repeating the call doubles none.
+   * Remembers texts or chat messages in order. `role` and `name` become metadata. Tool calls and reasoning are left
+   * out, and `skipped` lists the items that have nothing else. All items are checked first. After a later error the
+   * items in its `completed` remain, and repeating the call doubles none.
    */
-  async rememberMany(items: readonly (string | ChatMessage)[], options: RememberOptions = {}): Promise<Remembered[]> {
+  async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {
     const shared = await this.#withoutAuthor(fields(options, REMEMBER), options);
-    const requests = array(items, "items").flatMap((item: string | ChatMessage) => itemRequests(item, shared));
+    const messages: (Fields | undefined)[] = array(items, "items").map(readMessage);
+    const skipped = [...messages.keys()].filter((index) => !messages[index]);
     const { signal, idempotencyKey = newKey() } = options;
     const results: Remembered[] = [];
-    const report = reporting(results, `of ${requests.length} texts`);
-    for (const request of requests) {
+    const report = reporting(results, `of ${messages.length - skipped.length} texts`);
+    for (const { content, metadata } of messages.flatMap((message) => message ?? [])) {
+      const request = { ...shared, ...(metadata && { metadata: { ...metadata, ...shared.metadata } }), content };
       results.push(await this.#remember(request, { signal, idempotencyKey }, String(results.length)).catch(report));
     }
-    return results;
+    return Object.defineProperty(results, "skipped", { value: skipped }) as RememberedList;
   }
 
   /**
@@ -138,7 +129,7 @@ export class Memories {
     if (patch && ("ttl_secs" in given || "if_version" in given || given.if_absent)) {
       throw new TypeError("patch excludes ttlSecs, ifVersion and ifAbsent; use update()");
     }
-    const change = { ...given, title: text(title, "title"), content: text(content, "content") };
+    const change = { ...given, title: prose(title, "title"), content: prose(content, "content") };
     const keyed = { ...options, idempotencyKey: options.idempotencyKey ?? newKey() };
     try {
       const body = { tier: "long", ...change, if_absent: patch || given.if_absent };
@@ -153,7 +144,7 @@ export class Memories {
   /** Returns the memories that best match a query, best first: 10 by default, and at most 50. */
   async recall(query: string, options: RecallOptions = {}): Promise<Page<ScoredMemory>> {
     const request = {
-      limit: 10, versions: true, context: text(query, "query"), utc_offset_minutes: -new Date().getTimezoneOffset(),
+      limit: 10, versions: true, context: prose(query, "query"), utc_offset_minutes: -new Date().getTimezoneOffset(),
       ...fields(options, `${SEARCH} tags budgetTokens touch minScore laterFacts`, { tags: someTags }),
     };
     if (request.limit > RECALL_LIMIT_MAX) throw new TypeError(`limit must be at most ${RECALL_LIMIT_MAX}; use list()`);
@@ -208,7 +199,7 @@ export class Memories {
 
   /** Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one. */
   async correct(id: string, content: string, options: CorrectOptions = {}): Promise<Memory & { warning?: string }> {
-    const body = { ...fields(options, `title tags metadata ${WRITE}`), content: text(content, "content") };
+    const body = { ...fields(options, `title tags metadata ${WRITE}`), content: prose(content, "content") };
     const path = `${V2}/${await this.#id(id, options)}/correct`;
     return versioned(await this.#session.write("POST", path, await this.#withoutAuthor(body, options), options));
   }

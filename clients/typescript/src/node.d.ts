@@ -3,6 +3,7 @@
 declare const process: {
   env: Record<string, string | undefined>;
   pid: number;
+  versions: Record<string, string>;
   emitWarning(message: string, type: string): void;
 };
 declare const Buffer: {
@@ -50,9 +51,6 @@ declare module "node:http" {
 declare module "node:https" {
   export { Agent, request } from "node:http";
 }
-declare module "node:net" {
-  function connect(path: string): unknown;
-}
 declare module "node:os" {
   function homedir(): string;
   function tmpdir(): string;
@@ -63,6 +61,6 @@ declare module "node:path" {
   function resolve(...paths: string[]): string;
 }
 declare module "node:tls" {
-  type SecureContext = object;
-  function createSecureContext(options: { ca?: string; cert?: string; key?: string }): SecureContext;
+  type Certificates = { ca?: string; cert?: string; key?: string };
+  function createSecureContext(options: Certificates): unknown;
 }

@@ -24,6 +24,9 @@ export interface Failure {
 const VARY = "origin, access-control-request-method, access-control-request-headers";
 const EARLY_REFUSAL = /^(the request is not valid HTTP\/1.1, or its head|{"error":"too many large requests)/;
 const TLS_FAILURE = /CERT|UNKNOWN_CA|WRONG_VERSION|UNABLE_TO_VERIFY/;
+// Bun has its own codes, and the errors of Deno's `fetch` have only a message.
+const BUN_NOT_CONNECTED = ["ConnectionRefused", "ECONNREFUSED", "FailedToOpenSocket"];
+const DENO_NOT_CONNECTED = /: client error \(Connect\): (.*)/;
 const REFUSALS: Record<number, typeof errors.Refused> = {
   400: errors.InvalidRequest, 401: errors.PermissionDenied, 403: errors.PermissionDenied, 404: errors.NotFound,
   409: errors.Conflict, 410: errors.PositionGone, 413: errors.InvalidRequest, 422: errors.InvalidRequest,
@@ -72,15 +75,22 @@ function foreign(status: number, content: string): Failure {
   return { reason, mayHaveWritten, isLasting: !mayHaveWritten && status !== 429 };
 }
 
-/** Classifies an error of `fetch` or `node:http`. In case of doubt, the request counts as sent. */
-export function broken(error: Fields): Failure {
+/**
+ * Classifies an error of `fetch` or `node:http`. In case of doubt, the request counts as sent.
+ * @param wasReached Whether the request may have used a connection that was already open.
+ */
+export function broken(error: Fields, wasReached: boolean): Failure {
   const cause = error.cause ?? error;
   const { code, syscall, message } = cause.errors?.[0] ?? cause;
-  if (TLS_FAILURE.test(code)) {
-    return { reason: `TLS failed (${code}); check the scheme and the options ca, cert and certs`, isLasting: true };
+  const detail = DENO_NOT_CONNECTED.exec(message)?.[1];
+  if (TLS_FAILURE.test(code) || detail?.includes("certificate")) {
+    const advice = "check the scheme and the options ca, cert and certs";
+    return { reason: `TLS failed (${code ?? detail}); ${advice}`, isLasting: true };
   }
-  if (["connect", "getaddrinfo", "open"].includes(syscall)) {
-    return { reason: `cannot connect: ${message}`, isLasting: true };
+  if (["connect", "getaddrinfo", "open"].includes(syscall) || BUN_NOT_CONNECTED.includes(code) || detail) {
+    // Bun and Deno may repeat a request whose reused connection breaks, and report only the second attempt.
+    const mayHaveWritten = wasReached && ("bun" in process.versions || "deno" in process.versions);
+    return { reason: `cannot connect: ${detail ?? message}`, isLasting: true, mayHaveWritten };
   }
   return { reason: `the connection broke: ${message}`, mayHaveWritten: code !== "UND_ERR_CONNECT_TIMEOUT" };
 }

@@ -27,6 +27,9 @@ export interface Guard {
 /** The leases of the enclosing calls of `lease`, innermost first. */
 const heldLeases = new AsyncLocalStorage<{ cluster: Cluster; guard: Guard }[]>();
 
+/** The endpoints that have responded to any client. A runtime shares its connections among them. */
+const reached = new Set<string>();
+
 export function newKey(): string {
   return randomBytes(16).toString("hex");
 }
@@ -245,6 +248,7 @@ export class Session {
     const subscriptions = signals.map((signal) => onAbort(signal, close));
     try {
       const response = await endpoint.send(call.target, request, Boolean(call.waitMs));
+      reached.add(endpoint.name);
       this.cluster.hasResponded ||= isFromNode(response);
       if (call.isStream && response.status === 200 && isFromNode(response)) {
         return { body: {}, stream: { read: response.read, close } };
@@ -259,7 +263,7 @@ export class Session {
       return interpret(response, content, deadline - performance.now());
     } catch (error) {
       if (error instanceof MnemeError) throw error;
-      if (!attempt.signal.aborted) return broken(error as Error);
+      if (!attempt.signal.aborted) return broken(error as Error, reached.has(endpoint.name));
       return { reason: `no response within ${Math.round(limitMs)} ms`, mayHaveWritten: true };
     } finally {
       clearTimeout(timer);

@@ -34,9 +34,9 @@ export interface ClientOptions {
 export interface ConnectOptions extends ClientOptions {
   /** An API key or a token. Default: `MNEME_API_KEY`, else the content of `MNEME_API_KEY_FILE`. */
   key?: string;
-  /** A file with the CA certificates to trust. */
+  /** The CA certificates to trust, as a file or as PEM text. */
   ca?: string;
-  /** A client certificate, as one file or as the files of the certificate and its key. */
+  /** A client certificate, with its key or followed by it. Each is a file or PEM text. */
   cert?: string | readonly [string, string];
   /** A directory made by `mneme certs create`, instead of `ca` and `cert`. Default: `MNEME_CERTS`. */
   certs?: string;
@@ -137,6 +137,14 @@ export interface ChatMessage {
   role: string;
   name?: string;
   content?: string | readonly { type: string; text?: string }[] | null;
+}
+
+/** A text, a message of any chat SDK, or a part of a response. It is checked at run time. */
+export type ChatItem = string | ChatMessage | object;
+
+export interface RememberedList extends Array<Remembered> {
+  /** The indexes of the items that have no result, such as tool calls. */
+  readonly skipped: number[];
 }
 
 export interface Stored {

@@ -125,6 +125,21 @@ test("an aborted watch closes its connection", async (t) => {
   await until(() => closed === 2);
 });
 
+test("no cache answers a read", async (t) => {
+  const node = await mock(t, [200, { memories: [] }]);
+  await connect(node.address).list();
+  assert.deepEqual(sent(node, "cache-control"), ["no-cache"]);
+});
+
+test("an error quotes no misplaced secret", () => {
+  const secret = "c0de".repeat(16);
+  const isSilent = (error) => !inspect(error).includes(secret);
+  for (const text of [secret, `-----BEGIN PRIVATE KEY-----\n${secret}`]) {
+    for (const name of ["cert", "certs"]) assert.throws(() => connect("localhost", { [name]: text }), isSilent);
+  }
+  assert.throws(() => connect(`mneme_${secret}`), isSilent);
+});
+
 test("TLS works with a key whose file is read again after a 401", async (t) => {
   const certs = join(newDirectory(), "certs");
   mneme("certs", "create", "--directory", certs, "--nodes", "127.0.0.1");

@@ -1,29 +1,12 @@
-// Installs the tarball of `npm pack` outside the checkout, and uses it from there.
+// Uses the installed tarball under Node.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePort, newDirectory, ROOT, serve, until } from "./nodes.js";
-
-const [copy, project] = [newDirectory(), newDirectory()];
-const run = (program, ...words) => execFileSync(program, words, { cwd: project, encoding: "utf8" });
-const npm = (...words) => run("npm", ...words, "--offline", "--no-audit", "--no-update-notifier", "--loglevel=warn");
-
-// Packing rebuilds dist, which the quick tests may be using.
-for (const path of ["LICENSE", "clients/typescript"]) cpSync(join(ROOT, path), join(copy, path), { recursive: true });
-writeFileSync(join(project, "package.json"), '{"type": "module"}');
-npm("pack", join(copy, "clients/typescript"));
-npm("install", `./${readdirSync(project).find((name) => name.endsWith(".tgz"))}`);
-const { connect, stop } = await import(join(project, "node_modules/mnemedb/dist/index.js"));
+import { connect, project, run, stop } from "./installed.js";
+import { freePort, serve, until } from "./nodes.js";
 
 test("the examples of the README and the guide compile and run", (t) => {
   t.after(() => stop(join(project, "memory")));
-  for (const [name, page] of [["readme.ts", "README.md"], ["guide.ts", "docs/guide/typescript.md"]]) {
-    const examples = readFileSync(join(ROOT, page), "utf8").match(/(?<=```ts\n).*?(?=```)/gs);
-    writeFileSync(join(project, name), examples.join(""));
-  }
-  run("tsc", "--strict", "--target", "es2022", "--module", "node16", "readme.ts", "guide.ts");
   assert.equal(run(process.execPath, "readme.js"), "Ann drinks tea\n");
   assert.equal(run(process.execPath, "guide.js"), "Ann drinks tea\nbuy coffee\nrecordPut profile\n");
 });

@@ -54,6 +54,33 @@ describe("a store", () => {
     assert.equal(await db.count({ namespace }), 1);
   });
 
+  it("keeps what was said in a history, and names the rest", async () => {
+    class HumanMessage {
+      content = "Is it cold?";
+      getType = () => "human";
+    }
+    const parts = [{ type: "step-start" }, { type: "reasoning", text: "Hm" }, { type: "text", text: "It is mild" }];
+    const history = [
+      new HumanMessage(),
+      { role: "assistant", content: [{ type: "thinking", thinking: "Hm" }, { type: "tool_use", input: {} }] },
+      { type: "function_call", name: "temperature" },
+      { role: "tool", content: "\x1b[32m15" },
+      { role: "assistant", parts },
+    ];
+    const scope = { namespace: "history" };
+    await assert.rejects(db.rememberMany([...history, "é".repeat(32_769)], scope), /item 5 exceeds/);
+    assert.equal(await db.count(scope), 0);
+    assert.deepEqual((await db.rememberMany(history, scope)).skipped, [1, 2, 3]);
+    const said = (await db.list(scope)).map(({ metadata, content }) => `${metadata.role}: ${content}`);
+    assert.deepEqual(said.sort(), ["assistant: It is mild", "user: Is it cold?"]);
+  });
+
+  it("replaces half of a character", async () => {
+    const cut = "tea 🍵🍵".slice(0, -1);
+    await db.remember(cut, { namespace: "cut" });
+    assert.equal((await db.recall(cut, { namespace: "cut" }))[0].content, "tea 🍵\uFFFD");
+  });
+
   it("keeps the caller's metadata in a batch", async () => {
     const [{ id }] = await db.rememberMany([{ role: "user", content: "Hi" }], { metadata: { role: "admin" } });
     assert.equal((await db.get(id)).metadata.role, "admin");
