@@ -11,7 +11,7 @@ struct OpenAPITests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../../"
 
     @Test func `no two routes have the same operation id, or the same method and path`() {
-        let routes = Route.all + [Route.mcp { _ in APIResponse(status: 200) }]
+        let routes = Route.all + Route.mcp { _ in APIResponse(status: 200) }
         #expect(Set(routes.map(\.label)).count == routes.count)
         #expect(Set(routes.map { $0.describe().id }).count == routes.count)
     }

@@ -157,7 +157,9 @@ struct KeysCommand: AsyncParsableCommand {
     fileprivate static func permissionsText(_ key: JSONValue) -> String {
         if let provider = key["provider"] {
             let rules = (provider["rules"]?.arrayValue ?? []).compactMap(\.stringValue).joined(separator: "; ")
-            return "\(rules) (tokens of \(provider.cell("issuer")) for \(provider.cell("audience")))"
+            let note =
+                key["displaced_by"] == nil ? "" : "; not used, because key \(key.cell("displaced_by")) displaces it"
+            return "\(rules) (tokens of \(provider.cell("issuer")) for \(provider.cell("audience"))\(note))"
         }
         return (key["grants"]?.arrayValue ?? []).map { grant -> String in
             let roles: [String] = grant["may"]?.arrayValue?.compactMap(\.stringValue) ?? []
@@ -269,6 +271,11 @@ struct CredentialArguments: ParsableArguments {
             return print(object.text)
         }
         Console.error("key \(key.cell("id")) of \(key.cell("agent_id")) may \(KeysCommand.permissionsText(key))")
+        for id in key["displaces"]?.arrayValue?.compactMap(\.stringValue) ?? [] {
+            Console.error(
+                "warning: this key displaces key \(id), whose rules no longer apply; "
+                    + "to keep them, create one key with the rules of both")
+        }
         if key["mode"] == "optional" {
             Console.error("callers without a key are still accepted until you run 'mneme keys require'")
         }

@@ -15,6 +15,9 @@ struct ProviderArguments: ParsableArguments {
     var resource: String?
     @Option(help: "The value that a token must have in aud. (default: --resource)")
     var audience: String?
+    @Option(
+        help: ArgumentHelp("The claim that holds the audience, such as client_id. (default: aud)", valueName: "name"))
+    var audienceClaim: String?
     @Option(help: "A scope that MCP clients should ask for; repeatable.")
     var scope: [String] = []
     @Option(help: ArgumentHelp("The claim that follows the prefix of --agent. (default: sub)", valueName: "name"))
@@ -24,9 +27,11 @@ struct ProviderArguments: ParsableArguments {
 
     func validate() throws {
         guard provider == nil,
-            !(rule + scope).isEmpty || [resource, audience, agentClaim, jwks].contains(where: { $0 != nil })
+            !(rule + scope).isEmpty
+                || [resource, audience, audienceClaim, agentClaim, jwks].contains(where: { $0 != nil })
         else { return }
-        throw ValidationError("--rule, --resource, --audience, --scope, --agent-claim and --jwks need --provider")
+        throw ValidationError(
+            "--rule, --resource, --audience, --audience-claim, --scope, --agent-claim and --jwks need --provider")
     }
 
     func json() throws -> JSONValue? {
@@ -35,6 +40,7 @@ struct ProviderArguments: ParsableArguments {
         body["scopes"] = .strings(scope.flatMap { $0.split(separator: " ").map(String.init) })
         body["resource"] = resource.map(JSONValue.string)
         body["audience"] = audience.map(JSONValue.string)
+        body["audience_claim"] = audienceClaim.map(JSONValue.string)
         body["agent_claim"] = agentClaim.map(JSONValue.string)
         body["jwks"] = try jwks.map(Self.publicKeys)
         return .object(body)

@@ -29,7 +29,7 @@ public struct MemoryAPI: Sendable {
         self.traces = traces
         let mcpHandler = MCPHandler(operations)
         let mcp = Route.mcp { await mcpHandler.respond(to: $0.request, $0.caller) }
-        let routes = Route.all + [mcp, ShardCallRoute.route]
+        let routes = Route.all + mcp + [ShardCallRoute.route]
         router = Router(routes)
         counters = RequestCounters(labels: routes.map(\.label), listener: listener)
     }
@@ -38,13 +38,18 @@ public struct MemoryAPI: Sendable {
     public func respond(to received: APIRequest) async -> APIResponse {
         var request = received
         // Some MCP clients append a slash to the configured URL.
-        if request.path == MCPHandler.path + "/" { request.path = MCPHandler.path }
+        if request.path.hasSuffix("/"), MCPHandler.paths.contains(String(request.path.dropLast())) {
+            request.path.removeLast()
+        }
         let trace =
             TracedRequest(request.headers)
-            ?? (request.path == MCPHandler.path ? TracedRequest(MCPHeaders.traceContext(in: request.body)) : nil)
+            ?? (MCPHandler.paths.contains(request.path)
+                ? TracedRequest(MCPHeaders.traceContext(in: request.body)) : nil)
         var response = await authenticateAndDispatch(request, tracedIndexes: trace?.tracedIndexes)
         if let trace { traces?.write(trace, router.match(method: request.method, path: request.path), response.status) }
-        if response.status == 401 { ProtectedResource(operations.advertisedProvider)?.extendChallenge(of: &response) }
+        if response.status == 401 {
+            ProtectedResource(for: request, operations.activeProviders)?.extendChallenge(of: &response)
+        }
         if let shard = operations.shardName, response.headers[ShardEnvelope.shardHeader] == nil {
             response.add(ShardEnvelope.shardHeader, shard)
         }
@@ -86,7 +91,7 @@ public struct MemoryAPI: Sendable {
         let credentials = Credentials(request)
         if ProbeRoutes.paths.contains(request.path) { return await dispatch(request, match, caller) }
         if case .unknownPath = match, request.path.hasPrefix(ProtectedResource.pathPrefix),
-            let resource = ProtectedResource(operations.advertisedProvider)
+            let resource = ProtectedResource(for: request, operations.activeProviders)
         {
             return resource.respond(to: request)
         }
@@ -166,7 +171,7 @@ public struct MemoryAPI: Sendable {
                 }
                 // MCP routes each message of a batch by itself.
                 response =
-                    route.pattern == MCPHandler.path
+                    MCPHandler.paths.contains(route.pattern)
                     ? try await handle(caller)
                     : try await operations.serve(request, caller, isRead: route.isRead, here: handle)
             } catch {

@@ -1,5 +1,6 @@
 import HTTPServer
 import JSON
+import MCP
 import Operations
 
 /// Tells OAuth clients where to sign in (RFC 9728). Clients compare URLs byte for byte, and anyone can set `Host`, so
@@ -8,12 +9,25 @@ struct ProtectedResource {
     static let pathPrefix = "/.well-known/oauth-protected-resource"
 
     private let provider: IdentityProvider
+    private let resource: String
     private let origin: String
     private let metadataPath: String
 
-    init?(_ provider: IdentityProvider?) {
-        guard let provider, let resource = provider.resource else { return nil }
+    /// Chooses the newest resource of the same kind as the request: for the agent tools, or for everything else.
+    /// - Parameter providers: Newest first.
+    init?(for request: APIRequest, _ providers: [IdentityProvider]) {
+        func isForAgents(_ path: String) -> Bool { (path + "/").contains(MCPHandler.agentPath + "/") }
+        let all =
+            providers.compactMap { Self($0.resource, of: $0) } + providers.compactMap { Self($0.agentResource, of: $0) }
+        let alike = all.first { isForAgents($0.metadataPath) == isForAgents(request.path) }
+        guard let chosen = alike ?? all.first else { return nil }
+        self = chosen
+    }
+
+    private init?(_ resource: String?, of provider: IdentityProvider) {
+        guard let resource else { return nil }
         self.provider = provider
+        self.resource = resource
         origin = resource.split(separator: "/", omittingEmptySubsequences: false).prefix(3).joined(separator: "/")
         let path = String(resource.dropFirst(origin.count))
         metadataPath = Self.pathPrefix + (path == "/" ? "" : path)
@@ -29,7 +43,7 @@ struct ProtectedResource {
             return APIResponse(status: 405, headers: APIHeaders([("allow", "GET,HEAD")]))
         }
         let body: JSONValue = [
-            "authorization_servers": .strings([provider.issuer]), "resource": .nullable(provider.resource),
+            "authorization_servers": .strings([provider.issuer]), "resource": .string(resource),
         ]
         return APIResponse(
             200, body.adding("scopes_supported", provider.scopes.isEmpty ? nil : .strings(provider.scopes)))

@@ -8,6 +8,9 @@ import Operations
 /// No request depends on an earlier one, so each may go to a different node.
 public final class MCPHandler: Sendable {
     public static let path = "/mcp"
+    /// Offers the agent tools in the caller's own namespace. OAuth clients refuse a URL that needs a query.
+    public static let agentPath = path + "/agent"
+    public static let paths = [path, agentPath]
     public static let messageBytesMax = APIRequest.bodyBytesMax
     /// The keep-alive interval of a stream. Proxies close streams that are idle for a minute.
     private static let heartbeat = Duration.seconds(15)
@@ -51,7 +54,7 @@ public final class MCPHandler: Sendable {
         let capabilities: ServerCapabilities
         do {
             try MCPHeaders.check(http.headers, against: request)
-            capabilities = try Self.parseCapabilities(QueryParameters(http.rawQuery))
+            capabilities = try Self.parseCapabilities(of: http, caller)
         } catch {
             return .json(400, error.reply(to: request.id))
         }
@@ -105,7 +108,8 @@ public final class MCPHandler: Sendable {
             let arguments = try tool.arguments(of: request)
             let call = ToolCall(
                 arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier,
-                project: capabilities.project, utcOffsetMinutes: capabilities.utcOffsetMinutes)
+                project: capabilities.project, personal: capabilities.personal,
+                utcOffsetMinutes: capabilities.utcOffsetMinutes)
             return ServerCapabilities.toolResult(try await tool.run(call))
         case "resources/list": return try await resources.list(after: request.parameters["cursor"]?.stringValue)
         case "resources/read": return try await resources.read(request)
@@ -125,7 +129,10 @@ public final class MCPHandler: Sendable {
         return request.bodyExceedsLimit ? (413, "the message exceeds max size of \(messageBytesMax) bytes") : nil
     }
 
-    private static func parseCapabilities(_ query: QueryParameters) throws(RPCError) -> ServerCapabilities {
+    private static func parseCapabilities(
+        of request: APIRequest, _ caller: Caller
+    ) throws(RPCError) -> ServerCapabilities {
+        let query = QueryParameters(request.rawQuery)
         var capabilities = ServerCapabilities()
         let (name, tier, project): (String?, String?, String?)
         do {
@@ -140,6 +147,13 @@ public final class MCPHandler: Sendable {
         capabilities.profile = profile
         capabilities.project = project?.isEmpty == false ? project : nil
         capabilities.tier = tier.flatMap(ServerCapabilities.FeatureTier.init)
+        guard request.path == agentPath else { return capabilities }
+        guard name == nil || profile == .agent else {
+            throw RPCError(.invalidRequest, "\(agentPath) has only the profile agent; use \(path) for the others")
+        }
+        capabilities.profile = .agent
+        capabilities.personal = PersonalNamespaces(of: caller)
+        capabilities.project = capabilities.project ?? capabilities.personal?.own
         return capabilities
     }
 

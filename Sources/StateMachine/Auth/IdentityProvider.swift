@@ -2,11 +2,15 @@
 public struct IdentityProvider: CommandBody {
     public static let textBytesMax = 2_048
     public static let keySetBytesMax = 65_536
+    /// Precedes `audienceClaim`, at a place where the settings without one have 0 or 1.
+    private static let audienceClaimTag: UInt8 = 2
 
     /// The value of `iss`.
     public var issuer: String
     /// The value that `aud` must have or list.
     public var audience: String
+    /// The claim that is used in place of `aud`, from feature level 14 on.
+    public var audienceClaim: String?
     /// The rules that give grants, as they were written.
     public var rules: [String]
     public var agentClaim = "sub"
@@ -22,6 +26,13 @@ public struct IdentityProvider: CommandBody {
         self.rules = rules
     }
 
+    var featureLevel: UInt16 { audienceClaim == nil ? FeatureLevel.historyFixes : FeatureLevel.facts }
+
+    /// Whether both take the same tokens, so that only the newer one is used.
+    public func takesSameTokens(as other: IdentityProvider?) -> Bool {
+        issuer == other?.issuer && audience == other?.audience && audienceClaim == other?.audienceClaim
+    }
+
     func write(to writer: inout ByteWriter) {
         writer.text(issuer)
         writer.text(audience)
@@ -29,6 +40,10 @@ public struct IdentityProvider: CommandBody {
         writer.text(agentClaim)
         writer.optionalText(resource)
         writer.texts(scopes)
+        if let audienceClaim {
+            writer.byte(Self.audienceClaimTag)
+            writer.text(audienceClaim)
+        }
         writer.optionalText(keySet)
     }
 
@@ -39,6 +54,11 @@ public struct IdentityProvider: CommandBody {
         agentClaim = try reader.text("agent claim", max: Self.textBytesMax)
         resource = try reader.bool("resource") ? try reader.text("resource", max: Self.textBytesMax) : nil
         scopes = try reader.texts("scopes", countMax: Grant.countMax, bytesMax: Self.textBytesMax)
+        var ahead = reader
+        if try ahead.byte("key set") == Self.audienceClaimTag {
+            reader = ahead
+            audienceClaim = try reader.text("audience claim", max: Self.textBytesMax)
+        }
         keySet = try reader.bool("key set") ? try reader.text("key set", max: Self.keySetBytesMax) : nil
     }
 }
@@ -75,9 +95,7 @@ extension KeyRing {
         {
             return "the agents '\(key.agentID)' overlap '\(other.agentID)' of key \(other.id), which has another issuer"
         }
-        let alike = active.filter {
-            $0.settings.issuer == key.provider?.issuer && $0.settings.audience == key.provider?.audience
-        }
+        let alike = active.filter { $0.settings.takesSameTokens(as: key.provider) }
         guard alike.dropFirst().contains(where: { $0.key.id == key.id }) else { return nil }
         return "key \(key.id) has these settings, but the newer key \(alike[0].key.id) decides: revoke that one"
     }

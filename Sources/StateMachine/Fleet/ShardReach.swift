@@ -53,7 +53,9 @@ public struct ShardReach: Sendable {
 
 extension ShardReach {
     /// What an agent sees from a project.
-    public init(project: String) { self = .namespaces(NamespacePath.visible(fromProject: project)) }
+    public init(project: String, shared: [String]? = nil) {
+        ranges = NamespaceRange.visible(fromProject: project, shared: shared)
+    }
 
     public init(_ selection: RecordSelection) {
         self.init(

@@ -6,6 +6,25 @@ extension NamespacePath {
     }
 }
 
+extension NamespaceRange {
+    /// - Parameter shared: The patterns of further namespaces, such as `ops/**`. The ranges may then overlap.
+    static func visible(fromProject namespace: String, shared: [String]?) -> [NamespaceRange] {
+        let own = NamespacePath.visible(fromProject: namespace)
+        let others = NamespaceSet(.read, by: (shared ?? []).map { Grant(.read, in: $0) })
+        return own.map { NamespaceRange(root: $0) } + (others?.ranges ?? [])
+    }
+}
+
+extension QueryParts {
+    mutating func requireNamespace(within ranges: [NamespaceRange]) {
+        let subtrees = ranges.filter(\.isSubtree).map(\.root)
+        guard !subtrees.isEmpty else { return requireNamespace(among: ranges.map(\.root)) }
+        let choices = ranges.map { _ in "+namespace = ?" } + subtrees.map { _ in "+namespace >= ? AND +namespace < ?" }
+        let bounds = ranges.map(\.root) + subtrees.flatMap { [$0 + "/", $0 + "0"] }
+        require("(\(choices.joined(separator: " OR ")))", with: bounds.map { .text($0) })
+    }
+}
+
 extension StoreReader {
     /// Returns the ids of the memories that supersede this one in turn. The last is the current one.
     public func successors(of memory: Memory, now: String) throws(StoreError) -> [String] {
@@ -28,13 +47,16 @@ extension StoreReader {
 
     /// Returns a range of the current memories that a project sees, in the order of `list`.
     public func current(
-        inProject project: String, _ range: Range<Int>, filter: ValueFilter? = nil, isNewestFirst: Bool = false,
+        inProject project: String, shared: [String]? = nil, _ range: Range<Int>, filter: ValueFilter? = nil,
+        isNewestFirst: Bool = false,
         now: String
     ) throws(StoreError) -> [Memory] {
         var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
         var found: [(row: Int64, position: ListPosition)] = []
-        for namespace in NamespacePath.visible(fromProject: project) {
-            var query = ListQuery(namespace: namespace, limit: range.count)
+        var seen: Set<Int64> = []
+        for namespaces in NamespaceRange.visible(fromProject: project, shared: shared) {
+            var query = ListQuery(namespace: namespaces.root, limit: range.count)
+            query.reachesSubtree = namespaces.isSubtree
             query.filter = filter
             if isNewestFirst { query.order = .updated }
             let wanted = found.count + range.upperBound
@@ -45,7 +67,9 @@ extension StoreReader {
                     let memory = try memory(row: row)
                     let position = ListPosition(
                         priority: isNewestFirst ? 0 : memory.priority, updatedAt: memory.updatedAt, id: memory.id)
-                    if !memory.isPlaceholder, try chains.chain(after: memory).isEmpty { found.append((row, position)) }
+                    if seen.insert(row).inserted, !memory.isPlaceholder, try chains.chain(after: memory).isEmpty {
+                        found.append((row, position))
+                    }
                     if isNewestFirst {
                         query.afterTime = TimePosition(time: memory.updatedAt, id: memory.id)
                     } else {

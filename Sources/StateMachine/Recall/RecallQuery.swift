@@ -19,7 +19,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
         case exact
         /// The namespace and all its descendants.
         case subtree
-        /// The namespace, its ancestors and `global`.
+        /// The namespace, its ancestors, `global` and those of `shared`.
         case project
     }
 
@@ -27,7 +27,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
-        case wantsLaterFacts, isPrompt, isModelEnglish
+        case wantsLaterFacts, isPrompt, isModelEnglish, shared
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -37,6 +37,8 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var context: String
     public var namespace: String?
     public var reach = Reach.ancestors
+    /// The patterns of further namespaces that the reach `project` covers.
+    public var shared: [String]?
     public var limit: Int
     public var tier: Tier?
     /// Tags that a memory must all have, compared exactly.

@@ -86,7 +86,7 @@ struct RowFilter {
         case .ancestors where NamespacePath.isHierarchical(namespace):
             return NamespacePath.ancestors(namespace).map { NamespaceRange(root: $0) }
         case .ancestors, .exact: return [NamespaceRange(root: namespace)]
-        case .project: return NamespacePath.visible(fromProject: namespace).map { NamespaceRange(root: $0) }
+        case .project: return NamespaceRange.visible(fromProject: namespace, shared: query.shared)
         case .subtree: return [NamespaceRange(root: namespace, isSubtree: true)]
         }
     }

@@ -115,7 +115,7 @@ extension StoreReader {
             case .ancestors, .exact, .subtree:
                 parts.requireNamespace(namespace, orBelow: query.reach == .subtree)
             case .project:
-                parts.requireNamespace(among: NamespacePath.visible(fromProject: namespace))
+                parts.requireNamespace(within: NamespaceRange.visible(fromProject: namespace, shared: query.shared))
             }
         }
         parts.requireFields(

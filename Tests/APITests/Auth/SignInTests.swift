@@ -54,17 +54,31 @@ import Testing
 
     @Test func `conditions match whole values, prefixes, booleans and pointers`() throws {
         let claims: JSONValue = [
-            "groups": ["Domain Users", "cn=ops,dc=x"], "team": "a b", "ok": true, "scp": ["x"], "name": "e\u{301}",
+            "groups": ["Domain Users", "R and D", "cn=ops,dc=x"], "team": "a b", "ok": true, "scp": ["x"],
+            "name": "e\u{301}",
             "https://x.example/roles": ["dev"], "realm": ["a/b": ["r"]],
         ]
         let matching = [
             "groups=Domain Users", "groups=cn=ops,*", "ok=true", "scope=x", "https://x.example/roles=dev",
-            "/realm/a~1b=r",
+            "/realm/a~1b=r", #"groups="Domain Users""#, #"groups="R and D" and ok=true"#, "ok=true and groups='R and*'",
         ]
-        for condition in matching + ["groups=Domain", "team=a", "ok=false", "absent=*", "realm=*", "name=\u{e9}"] {
+        let others = [
+            #"groups="R and D" and ok=false"#, "groups=Domain", "team=a", "ok=false", "absent=*", "realm=*",
+            "name=\u{e9}",
+        ]
+        for condition in matching + others {
             let rule = try ClaimRule(parsing: "read:a if \(condition)")
             #expect(rule.matches(claims.objectValue ?? JSONObject()) == matching.contains(condition), "\(condition)")
         }
+    }
+
+    @Test func `another claim can hold the audience, once every node reads it`() async throws {
+        let body = provider.body(["audience": "app", "audience_claim": "client_id"])
+        await node.expect(201, Self.create, body, by: "root")
+        await signIn(200, try provider.token(["aud": .null, "client_id": "app"]))
+        #expect(await signIn(401, try provider.token(["aud": "app", "client_id": "b"])).text.contains("(client_id)"))
+        let older = KeyedNode(try APIFixture(featureLevel: FeatureLevel.historyFixes))
+        #expect(await older.expect(503, Self.create, body, by: nil).text.contains("level 14"))
     }
 
     @Test func `names neither collide nor nest`() async throws {
@@ -140,6 +154,10 @@ import Testing
         await signIn(200, try provider.token())
         let newer = await node.expect(201, Self.create, provider.body(["rules": ["read:a if groups=ops"]]), by: "root")
         await signIn(403, try provider.token())
+        let listed = await node.expect(200, "GET \(KeyedNode.keys)", by: "root")["keys"]?.arrayValue ?? []
+        let displaced = listed.filter { $0["displaced_by"] == newer["id"] }
+        expectSame(displaced.map(Self.path), [path])
+        expectSame(newer["displaces"]?.arrayValue, displaced.compactMap { $0["id"] })
         await node.expect(409, Self.create, provider.body(), by: "root")
         for key in [path, Self.path(newer)] { await node.expect(200, "DELETE \(key)", by: "root") }
         await signIn(401, try provider.token())
@@ -234,7 +252,7 @@ import Testing
     @Test func `settings that are unsafe or cannot work are refused`() async throws {
         let rules = [
             "write:a", "write:a if x", "own:a if x=y", "write:{user} if x=y", "write:a-{agent} if x=y",
-            "write:* if x=y",
+            "write:* if x=y", "write:a if x=R and D", "write:a if x=“y”", #"write:a if x="y" or x="z""#,
             "write:a if x!=y", "write:a if x=y or x=z", "write:a if x=*@y", "sync:{agent} if x=y",
         ]
         let settings: [JSONValue] = [

@@ -207,6 +207,7 @@ def messages(call):
     assert call("unsubscribe", id=hooks[0], X_Agent_Id="ada")["removed"]
     assert call("unsubscribeByQuery", id=hooks[1], X_Agent_Id="ada")["removed"]
     call("callMCP", {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}, profile="core")
+    call("callAgentMCP", {"jsonrpc": "2.0", "id": 1, "method": "tools/list"})
 
 
 def node(call):

@@ -63,6 +63,7 @@ class Glewlwyd(Process):
             "cert": key.public_key().public_bytes(pem, serialization.PublicFormat.SubjectPublicKeyInfo).decode(),
             "allow-non-oidc": True,
             "auth-type-code-enabled": True,
+            "auth-type-client-enabled": True,
             "auth-type-refresh-enabled": True,
             "pkce-allowed": True,
             "allowed-scope": ["openid", SCOPE],
@@ -73,6 +74,16 @@ class Glewlwyd(Process):
             "additional-parameters": [{"user-parameter": "username", "token-parameter": "username"}],
         }
         return {"module": "oidc", "name": "oidc", "display_name": "oidc", "parameters": parameters}
+
+    def add_service(self, name: str) -> str:
+        """Registers a client that needs no user, and returns its secret."""
+        client = {
+            "client_id": name, "confidential": True, "password": PASSWORD, "scope": [SCOPE], "enabled": True,
+            "authorization_type": ["client_credentials"],
+            "token_endpoint_auth_method": ["client_secret_basic", "client_secret_post"],
+        }
+        self.admin.post("client/", json=client).raise_for_status()
+        return PASSWORD
 
     def replace_signing_key(self) -> None:
         self.admin.put("mod/plugin/oidc", json=self.plugin("ecdsa")).raise_for_status()

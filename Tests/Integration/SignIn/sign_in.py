@@ -10,13 +10,14 @@ from pathlib import Path
 
 import httpx2
 import mcp
-from mcp.client.oauth import BrowserAuth
+from mcp.client.oauth import BrowserAuth, ClientCredentialsAuth
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from glewlwyd import SCOPE, Glewlwyd  # noqa: E402
 from processes import Cluster, Node, Sandbox, request, until  # noqa: E402
 
 FACTS = {"ada": "The lantern is in the attic", "bob": "The lantern is in the cellar"}
+TEAM_FACT = "A spare lantern hangs in the hall"
 
 
 class User(BrowserAuth):
@@ -44,12 +45,28 @@ async def expect_only_own_fact(client: mcp.Client, name: str) -> None:
 async def sign_in(name: str, provider: Glewlwyd) -> str:
     user = User(name, provider)
     async with asyncio.timeout(60), mcp.Client(provider.resource, auth=user) as client:
-        for owner in FACTS:
-            memory = {"title": FACTS[name], "content": FACTS[name], "namespace": f"people/sso:{owner}"}
-            result = await client.call_tool("memory_store", memory)
-            assert result.is_error == (owner != name), result
-        await expect_only_own_fact(client, name)
+        assert len((await client.list_tools()).tools) == 6
+        assert not (await client.call_tool("remember", {"text": FACTS[name]})).is_error
+        found = str((await client.call_tool("recall", {"query": "where is the lantern"})).content)
+        assert [fact for fact in [*FACTS.values(), TEAM_FACT] if fact in found] == [FACTS[name], TEAM_FACT], found
+        for other in FACTS.keys() - {name}:
+            namespace = {"namespace": f"people/sso:{other}"}
+            assert (await client.call_tool("remember", {"text": FACTS[name], **namespace})).is_error
+            assert FACTS[other] not in str((await client.call_tool("list", namespace)).content)
     return user.token
+
+
+async def connect_service(cluster: Cluster, provider: Glewlwyd) -> None:
+    cluster.run(
+        *f"keys create --provider {provider.issuer} --audience robot --audience-claim client_id".split(),
+        "--agent=service:*", "--agent-claim=client_id", "--rule=read:team/** if scope=" + SCOPE,
+    )
+    service = ClientCredentialsAuth(
+        provider.resource, issuer=provider.issuer, client_id="robot", client_secret=provider.add_service("robot"),
+        scopes=[SCOPE],
+    )
+    async with asyncio.timeout(60), mcp.Client(provider.resource, auth=service) as client:
+        assert TEAM_FACT in str((await client.call_tool("recall", {"query": "lantern"})).content)
 
 
 def store(node: Node, token: str) -> int:
@@ -97,18 +114,23 @@ def survive_outage(cluster: Cluster, provider: Glewlwyd, token: str) -> None:
 
 async def main(sandbox: Sandbox) -> None:
     cluster = Cluster(sandbox, [[], [], []])
-    provider = Glewlwyd(sandbox, f"http://{cluster.nodes[0].endpoint}/mcp", list(FACTS))
+    provider = Glewlwyd(sandbox, f"http://{cluster.nodes[0].endpoint}/mcp/agent", list(FACTS))
     sandbox.environment["MNEME_API_KEY"] = cluster.run("keys", "create", "--agent=root", "--may=admin", attempts=60)
     key = cluster.run(
         *f"keys create --provider {provider.issuer} --resource {provider.resource} --scope {SCOPE}".split(),
         "--agent=sso:*",
         "--agent-claim=username",
         "--rule=write:people/{agent}/** if scope=" + SCOPE,
+        "--rule=read:team/** if scope=" + SCOPE,
     )
+    cluster.run("remember", TEAM_FACT, "--namespace=team/office")
     tokens = {name: await sign_in(name, provider) for name in FACTS}
     changes = json.loads(cluster.run("audit", "--namespace=people", "--json"))["changes"]
     assert {(change["agent_id"], change["key"]) for change in changes} == {(f"sso:{name}", key) for name in FACTS}
-    print("two users signed in, each reads only their own namespace, and the audit log names both")
+    print("two users signed in, each finds only their own and the team's facts, and the audit log names both")
+
+    await connect_service(cluster, provider)
+    print("a service connected to the same URL with client credentials")
 
     await follow_token_file(cluster, tokens)
     restore_backup(cluster, tokens["ada"])

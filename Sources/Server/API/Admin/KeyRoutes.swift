@@ -40,7 +40,7 @@ enum KeyRoutes {
         let keys = try await call.operations.keys(call.caller)
         return try await call.response(
             ["count": .count(keys.count), "mode": .string("\(call.operations.authStatus.mode)")],
-            lists: ["keys": ListMember(keys) { document($0, call).adding("provider", $0.provider?.json) }], at: nil)
+            lists: ["keys": ListMember(keys) { documentWithProvider($0, call) }], at: nil)
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
@@ -107,9 +107,18 @@ enum KeyRoutes {
     }
 
     private static func response(_ made: Stamped<NewKey>, _ call: RouteCall) -> APIResponse {
-        let body = document(made.value.key, call).adding("mode", .string("\(call.operations.authStatus.mode)"))
-            .adding("provider", made.value.key.provider?.json)
+        let body = documentWithProvider(made.value.key, call).adding(
+            "mode", .string("\(call.operations.authStatus.mode)"))
         return made.response(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
+    }
+
+    private static func documentWithProvider(_ key: AccessKey, _ call: RouteCall) -> JSONValue {
+        let body = document(key, call).adding("provider", key.provider?.json)
+        let ids = call.operations.keysForSameTokens(as: key)
+        guard ids.count > 1, ids.contains(key.id) else { return body }
+        return ids[0] == key.id
+            ? body.adding("displaces", .strings(ids.dropFirst().map(\.description)))
+            : body.adding("displaced_by", .string(ids[0].description))
     }
 
     private static func document(_ key: AccessKey, _ call: RouteCall) -> JSONValue {
@@ -200,6 +209,8 @@ private enum Shapes {
         "id": .text, "proof": .choice(["secret", "certificate", "subject", "issuer", "provider", "token"]),
         "created_at": .time,
         "expires_at": .time.orNull, "state": .choice(["valid", "expired", "revoked"]),
+        "displaced_by?": .text.described("The newer key for the same tokens, whose rules are used instead."),
+        "displaces?": .list(.text),
     ]).named("Key")
 
     static let createdKey = key.adding([

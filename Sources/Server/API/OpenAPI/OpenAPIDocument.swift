@@ -13,7 +13,7 @@ enum OpenAPIDocument {
     ]
 
     /// The encoded document, built on first use.
-    static let bytes: [UInt8] = json(of: Route.all + [Route.mcp { _ in APIResponse(status: 501) }]).encoded()
+    static let bytes: [UInt8] = json(of: Route.all + Route.mcp { _ in APIResponse(status: 501) }).encoded()
 
     static func json(of routes: [Route]) -> JSONValue {
         var paths = JSONObject()

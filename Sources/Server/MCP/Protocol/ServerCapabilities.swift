@@ -1,4 +1,5 @@
 import JSON
+import Operations
 import Version
 
 /// The tools, prompts and features that the MCP server offers, and the replies that need no store.
@@ -32,6 +33,8 @@ public struct ServerCapabilities: Sendable {
     public var tier: FeatureTier?
     /// The default namespace of the `agent` profile, or nil for `global`.
     public var project: String?
+    /// Set on `MCPHandler.agentPath`.
+    var personal: PersonalNamespaces?
     /// How far the client's clock is ahead of UTC.
     var utcOffsetMinutes = 0
     public var server = (name: "mneme", version: productVersion)

@@ -38,7 +38,8 @@ struct ProjectRecall {
             advice.append("For more of the latest memories, call list.")
             if hits.allSatisfy(\.isWeak) {
                 let listed = try await call.operations.current(
-                    inProject: project, offset: 0, limit: Self.listedMax, filter: query.filter, call.caller)
+                    inProject: project, shared: query.shared, offset: 0, limit: Self.listedMax, filter: query.filter,
+                    call.caller)
                 let latest = Self.latestFirst(listed.value.map { RecallHit(memory: $0, score: 0) }, in: project)
                 hits = Array(latest.prefix(Self.weakPositions))
                 if !hits.isEmpty { advice = ["Nothing matches well, so these are the latest. For more, call list."] }
@@ -79,6 +80,8 @@ struct ProjectRecall {
             other.namespace = name + "/conversations"
             said += await call.operations.supplementaryHits(other, call.caller)
         }
+        let shown = Set(hits.map(\.memory.id))
+        said.removeAll { shown.contains($0.memory.id) }
         hits.insert(contentsOf: said, at: hits.lastIndex { !$0.isWeak }.map { $0 + 1 } ?? 0)
         // These notes may belong to another project, so they are only named.
         other.namespace = Self.notes

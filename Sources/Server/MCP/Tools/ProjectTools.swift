@@ -37,7 +37,7 @@ enum ProjectTools {
             .optionalFlag("pin", "Give it at the start of every conversation."),
         ]
     ) { call in
-        let project = try namespace(of: call)
+        let project = try destination(of: call)
         let (text, pins) = (try call.requiredText("text"), call.flag("pin"))
         if call.name("replaces")?.isEmpty == false {
             return try await replace(call.requiredName("replaces"), in: project, pins: pins, call)
@@ -52,7 +52,8 @@ enum ProjectTools {
             }
             // Models fill in names such as `project` or `user`, and would never see the memory again.
             let own = call.project ?? "global"
-            let isSeen = project == "global" || (own + "/").hasPrefix(project + "/")
+            let isSeen =
+                project == "global" || (own + "/").hasPrefix(project + "/") || call.personal?.isShared(project) == true
             let warning = "Recall in this project (\(own)) will not find it. To keep it here, omit namespace."
             let related = await call.operations.related(to: text, storedAs: memory.id, in: project, call.caller)
             let advice =
@@ -75,6 +76,7 @@ enum ProjectTools {
         // Each hit can be followed by the memory that it supersedes, which is not shown.
         var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
         (query.reach, query.wantsPassages, query.wantsLaterFacts) = (.project, true, true)
+        query.shared = call.shared
         let minScore = call.number(Property.minScore.name)
         query.minScore = minScore ?? ProjectRecall.weakRelevanceMin
         query.utcOffsetMinutes = call.utcOffsetMinutes
@@ -115,7 +117,8 @@ enum ProjectTools {
             try await isStart
             ? StartMemories.of(project, call)
             : call.operations.current(
-                inProject: project, offset: offset, limit: limit + 1, filter: call.filter(), call.caller
+                inProject: project, shared: call.shared, offset: offset, limit: limit + 1, filter: call.filter(),
+                call.caller
             ).value
         let hits = found.prefix(limit).map { RecallHit(memory: $0, score: 0) }
         let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call), call).lines
@@ -257,6 +260,15 @@ enum ProjectTools {
         let name = call.name("namespace") ?? call.project ?? "global"
         if let reason = Validation.namespace(name) { throw CallFailure(reason) }
         return name.lowercased() == "global" ? "global" : name
+    }
+
+    /// A person's own namespace holds in all their projects, so it stands in for a `global` that they may not write. The
+    /// usual denial could name a team's namespace, where a model would then store a personal fact.
+    private static func destination(of call: ToolCall) throws(CallFailure) -> String {
+        let name = try namespace(of: call)
+        guard let personal = call.personal, let own = personal.own, !personal.mayWrite(name) else { return name }
+        guard name == "global" else { throw CallFailure("you may not write in \(name); your own namespace is \(own)") }
+        return own
     }
 
     private static func count(of call: ToolCall, or fallback: Int) throws(CallFailure) -> Int {

@@ -15,8 +15,14 @@ struct ToolCall: Sendable {
     var featureTier: ServerCapabilities.FeatureTier?
     /// The default namespace of the `agent` profile.
     var project: String?
+    var personal: PersonalNamespaces?
     var utcOffsetMinutes = 0
 
+    /// The patterns that the `agent` profile reads beside the project, or below the namespace that the call names.
+    var shared: [String]? {
+        guard let named = name("namespace"), named != project else { return personal?.shared }
+        return personal?.shared.filter { $0.hasPrefix(named + "/") }
+    }
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }
     var tier: Tier? { self.tier("tier") }

@@ -26,11 +26,12 @@ struct ClusterProfile: Codable, Sendable {
 
     /// Throws if the cluster is too old to become a shard. It could drop the only copy of rows that it no longer owns,
     /// would not tell a former root of its replacement, and could not store an identity provider.
-    func requireUpgraded() throws(OperationError) {
-        guard !isUpgraded else { return }
+    func requireUpgraded(providersLevel: UInt16) throws(OperationError) {
+        let level = max(FeatureLevel.historyFixes, providersLevel)
+        guard featureLevel ?? 0 < level else { return }
         throw OperationError(
             .conflict(
-                "that cluster is below feature level \(FeatureLevel.historyFixes), so taking it in could lose data; "
+                "that cluster is below feature level \(level), so taking it in could lose data; "
                     + "upgrade all its nodes first, and try again"))
     }
 
@@ -214,7 +215,7 @@ extension MemoryOperations {
                         + "create the fleet's first key with `mneme keys create`, and add the cluster again"))
         }
         try requireSharedKey(on: cluster)
-        try cluster.requireUpgraded()
+        try cluster.requireUpgraded(providersLevel: providersLevel)
         return cluster
     }
 

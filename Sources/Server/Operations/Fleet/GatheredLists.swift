@@ -43,6 +43,7 @@ struct PendingCall: ShardCall {
 struct ProjectListCall: ShardCall {
     static let name = "project-list"
     var project: String
+    var shared: [String]?
     var count: Int
     var filter: ValueFilter?
     var isNewestFirst: Bool?
@@ -50,7 +51,8 @@ struct ProjectListCall: ShardCall {
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Stamped<[Memory]> {
         try await operations.query("list", caller) { (reader, now) throws(StoreError) in
             try reader.current(
-                inProject: project, 0..<count, filter: filter, isNewestFirst: isNewestFirst == true, now: now.text)
+                inProject: project, shared: shared, 0..<count, filter: filter, isNewestFirst: isNewestFirst == true,
+                now: now.text)
         }
     }
 }
@@ -206,15 +208,16 @@ extension MemoryOperations {
     }
 
     func gatherCurrent(
-        inProject project: String, _ range: Range<Int>, filter: ValueFilter?, isNewestFirst: Bool = false,
+        inProject project: String, shared: [String]? = nil, _ range: Range<Int>, filter: ValueFilter?,
+        isNewestFirst: Bool = false,
         _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Memory]> {
         try Self.checkGathered(offset: range.lowerBound)
         let call = ProjectListCall(
-            project: project, count: range.upperBound, filter: filter, isNewestFirst: isNewestFirst)
+            project: project, shared: shared, count: range.upperBound, filter: filter, isNewestFirst: isNewestFirst)
         let order: ListOrder = isNewestFirst ? .updated : .priority
         let caller = caller.requiring(project, orBelow: false)
-        return try await merge(gather(call, within: ShardReach(project: project), caller)) { parts in
+        return try await merge(gather(call, within: ShardReach(project: project, shared: shared), caller)) { parts in
             Array(
                 parts.joined().sorted(by: order.precedes).dropFirst(range.lowerBound).prefix(range.count))
         }

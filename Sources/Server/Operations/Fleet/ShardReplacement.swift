@@ -96,7 +96,7 @@ extension MemoryOperations {
         let restored = try await describe(name, at: addresses)
         try requireSharedKey(on: restored)
         let running = try await checkFormerCluster(of: name, yieldsTo: restored.identity, isForced: isForced)
-        if restored.identity != former.identity { try restored.requireUpgraded() }
+        if restored.identity != former.identity { try restored.requireUpgraded(providersLevel: providersLevel) }
         if try requireFleet().recovery.awaited.contains(name) {
             try await mergeSettings(of: name, restored, at: addresses)
             try await mergeMap(of: name, restored)

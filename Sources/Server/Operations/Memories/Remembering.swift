@@ -128,20 +128,24 @@ extension MemoryOperations {
 
     /// Lists the memories of a namespace, its ancestors and `global` that are not superseded.
     public func current(
-        inProject namespace: String, offset: Int, limit: Int, filter: ValueFilter? = nil, isNewestFirst: Bool = false,
+        inProject namespace: String, shared: [String]? = nil, offset: Int, limit: Int, filter: ValueFilter? = nil,
+        isNewestFirst: Bool = false,
         _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Memory]> {
         guard (0...Self.currentOffsetMax).contains(offset) else {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
         }
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
-        return try await read(within: ShardReach(project: namespace), caller) { (caller) throws(OperationError) in
+        let reach = ShardReach(project: namespace, shared: shared)
+        return try await read(within: reach, caller) { (caller) throws(OperationError) in
             try await query("list", caller) { (reader, now) throws(StoreError) in
                 try reader.current(
-                    inProject: namespace, range, filter: filter, isNewestFirst: isNewestFirst, now: now.text)
+                    inProject: namespace, shared: shared, range, filter: filter, isNewestFirst: isNewestFirst,
+                    now: now.text)
             }
         } acrossShards: { () throws(OperationError) in
-            try await gatherCurrent(inProject: namespace, range, filter: filter, isNewestFirst: isNewestFirst, caller)
+            try await gatherCurrent(
+                inProject: namespace, shared: shared, range, filter: filter, isNewestFirst: isNewestFirst, caller)
         }
     }
 }

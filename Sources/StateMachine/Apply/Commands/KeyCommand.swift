@@ -19,7 +19,7 @@ public enum KeyCommand: CommandDefinition {
 
     var requiredLevel: UInt16 {
         switch self {
-        case .create(let key, _), .rotate(_, let key, _): key.kind.featureLevel
+        case .create(let key, _), .rotate(_, let key, _): key.provider?.featureLevel ?? key.kind.featureLevel
         case .revoke, .require: Self.featureLevel
         }
     }

@@ -3,10 +3,12 @@ import JSON
 
 /// Gives a grant to the tokens whose claims meet all conditions: `write:ops/** if groups=ops and scope=mneme`.
 struct ClaimRule {
+    typealias Condition = (claim: String, value: String)
+
     private static let placeholder = "{agent}"
 
     private let template: Grant
-    let conditions: [(claim: String, value: String)]
+    private(set) var conditions: [Condition] = []
 
     init(parsing text: String) throws(OperationError) {
         func failure(_ problem: String) -> OperationError {
@@ -23,14 +25,49 @@ struct ClaimRule {
         guard template.pattern != "*", !literals.joined().contains(where: { "{},".contains($0) }) else {
             throw failure("give one namespace, NAME/** or **; only a whole part between slashes can be {agent}")
         }
-        conditions = try halves[1].components(separatedBy: " and ").map { (condition) throws(OperationError) in
-            let sides = condition.split(separator: "=", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
-            guard sides.count == 2, !sides.contains(""), !sides[0].contains(" "), !sides[0].hasSuffix("!"),
-                !sides[1].hasPrefix("="), !sides[1].dropLast().contains("*"),
-                !sides[1].components(separatedBy: " or ").dropFirst().joined().contains("=")
-            else { throw failure("a condition is CLAIM=VALUE or CLAIM=PREFIX*; for an alternative, add a rule") }
-            return (sides[0], sides[1])
+        var rest = String?.some(halves[1])
+        while let text = rest {
+            guard let (condition, next) = Self.splitQuoted(text) ?? Self.splitUnquoted(text),
+                !condition.claim.contains(" "), !condition.claim.hasSuffix("!")
+            else {
+                throw failure(
+                    "a condition is CLAIM=VALUE, CLAIM=PREFIX* or CLAIM=\"THIS and THAT\"; for an alternative, add a rule"
+                )
+            }
+            conditions.append(condition)
+            rest = next
         }
+    }
+
+    /// Whether a value begins with a quotation mark that did not enclose it, so that it is unlikely ever to match.
+    var hasStrayQuote: Bool {
+        conditions.contains { $0.value.unicodeScalars.first?.properties.isQuotationMark == true }
+    }
+
+    /// Returns `people/` for a rule with the pattern `people/{agent}/**`, and nil for one without the placeholder.
+    static func personalPrefix(of text: String) -> String? {
+        let parts = text.drop { $0 != ":" }.dropFirst().components(separatedBy: placeholder)
+        return parts.count > 1 ? WrittenText.trimmed(parts[0]) : nil
+    }
+
+    static func hasQuotedValue(_ text: String) -> Bool { text.contains(/=\s*["']/) }
+
+    private static func splitQuoted(_ text: String) -> (Condition, rest: String?)? {
+        guard text.contains(where: "\"'".contains),
+            let match = text.wholeMatch(of: /\s*([^\s=]+)\s*=\s*("[^"]+"|'[^']+')(\*?)(?:\s* and (.*))?/)
+        else { return nil }
+        let value = String(match.output.2.dropFirst().dropLast() + match.output.3)
+        guard !value.dropLast().contains("*") else { return nil }
+        return ((String(match.output.1), value), match.output.4.map(String.init))
+    }
+
+    private static func splitUnquoted(_ text: String) -> (Condition, rest: String?)? {
+        let parts = text.split(separator: " and ", maxSplits: 1, omittingEmptySubsequences: false)
+        let sides = (parts.first ?? "").split(separator: "=", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
+        guard sides.count == 2, !sides.contains(""), !sides[1].hasPrefix("="), !sides[1].dropLast().contains("*"),
+            !sides[1].components(separatedBy: " or ").dropFirst().joined().contains("=")
+        else { return nil }
+        return ((sides[0], sides[1]), parts.dropFirst().first.map(String.init))
     }
 
     /// A grant that includes those of all agents.

@@ -32,11 +32,14 @@ struct ProviderTokens {
     func credential(of sent: JSONWebToken) throws(OperationError) -> Credential {
         let claims = sent.claims
         guard let provider = provider(of: sent) else {
-            let expected = active.filter { $0.isIssuer(of: sent) }.map { "\"\($0.settings.audience)\"" }
+            let settings = active.filter { $0.isIssuer(of: sent) }.map(\.settings)
+            let expected = settings.map { "\"\($0.audience)\"" }
+            let name = settings.first?.audienceClaim ?? "aud"
+            let found = ClaimRule.claim(name, in: claims).excerpt
             throw .invalid(
                 expected.isEmpty
                     ? "the key of its issuer \(claims["iss"].excerpt) has expired or was revoked"
-                    : "its audience (aud) is \(claims["aud"].excerpt), not \(expected.joined(separator: " or "))")
+                    : "its audience (\(name)) is \(found), not \(expected.joined(separator: " or "))")
         }
         try check(sent.headerProblem)
         try check(sent.signatureProblem(byOneOf: signingKeys(of: provider.settings)))
@@ -58,11 +61,19 @@ struct ProviderTokens {
     }
 
     private func provider(of token: JSONWebToken) -> ProviderKey? {
-        let audiences = token.claims["aud"].map { $0.arrayValue ?? [$0] }?.compactMap(\.stringValue) ?? []
-        return active.first { provider in
-            provider.isIssuer(of: token)
-                && audiences.contains { $0.utf8.elementsEqual(provider.settings.audience.utf8) }
+        func newest(for audience: (IdentityProvider) -> String?) -> ProviderKey? {
+            active.first { provider in
+                guard provider.isIssuer(of: token), let wanted = audience(provider.settings) else { return false }
+                let claim = ClaimRule.claim(provider.settings.audienceClaim ?? "aud", in: token.claims) ?? .null
+                return (claim.arrayValue ?? [claim]).contains {
+                    $0.stringValue?.utf8.elementsEqual(wanted.utf8) == true
+                }
+            }
         }
+        if let named = newest(for: \.audience) { return named }
+        // A token for the URL of the agent tools counts as one for the general URL.
+        let general = newest { $0.audience == $0.resource ? $0.agentResource : nil }
+        return active.first { $0.settings.takesSameTokens(as: general?.settings) }
     }
 
     private func signingKeys(of settings: IdentityProvider) throws(OperationError) -> [JSONWebKey] {

@@ -18,6 +18,17 @@ extension IdentityProvider {
         do { return JSONWebKey.keys(in: try JSONValue.parse(keySet)) ?? [] } catch { return [] }
     }
 
+    /// The URL of the agent tools, if `resource` is the general URL of MCP. One key serves both.
+    public var agentResource: String? {
+        resource?.wholeMatch(of: #/(.+[^/]/mcp)/?/#).map { $0.output.1 + "/agent" }
+    }
+
+    /// The feature level from which all nodes read these settings alike.
+    var requiredLevel: UInt16 {
+        audienceClaim != nil || rules.contains(where: ClaimRule.hasQuotedValue)
+            ? FeatureLevel.facts : FeatureLevel.historyFixes
+    }
+
     /// Checks the settings, and returns grants that include all that their rules can give.
     func validatedGrants(for agents: String) throws(OperationError) -> [Grant] {
         guard agents.hasSuffix("*"), agents != "*" else {
@@ -26,7 +37,8 @@ extension IdentityProvider {
         guard (1...Grant.countMax).contains(rules.count), scopes.count <= Grant.countMax else {
             throw .invalid("a provider has 1 to \(Grant.countMax) rules, and at most as many scopes")
         }
-        let texts: [String] = [issuer, audience, agentClaim, resource ?? issuer] + rules + scopes
+        let texts: [String] =
+            [issuer, audience, audienceClaim, agentClaim, resource].compactMap { $0 } + rules + scopes
         guard texts.allSatisfy({ (1...Self.textBytesMax).contains($0.utf8.count) }) else {
             throw .invalid("each setting of a provider must have 1 to \(Self.textBytesMax) bytes")
         }
@@ -37,6 +49,10 @@ extension IdentityProvider {
                     + "with a public key for \(JSONWebKey.usableKinds)")
         }
         let parsed = try rules.map(ClaimRule.init(parsing:))
+        guard !parsed.contains(where: \.hasStrayQuote) else {
+            throw .invalid(
+                "a quoted value in a rule is one text between straight quotes, as in groups=\"Domain Users\"")
+        }
         try Grant.validate(parsed.map { $0.grant(for: "AGENT") })
         return parsed.map(\.widestGrant)
     }
@@ -57,10 +73,18 @@ extension IdentityProvider {
 }
 
 extension MemoryOperations {
-    /// The provider to which clients without a token are sent.
-    public var advertisedProvider: IdentityProvider? { activeProviders.first { $0.resource != nil } }
+    /// The feature level that every shard of the fleet has, because it stores the providers.
+    var providersLevel: UInt16 { service.keyRing().providers.map(\.settings.requiredLevel).max() ?? 0 }
 
-    private var activeProviders: [IdentityProvider] {
+    /// Returns the active keys that take the same tokens as a provider's key, including itself. The first decides.
+    public func keysForSameTokens(as key: AccessKey) -> [KeyID] {
+        guard let settings = key.provider else { return [] }
+        return service.keyRing().activeProviders(at: now().nanoseconds)
+            .filter { $0.settings.takesSameTokens(as: settings) }.map(\.key.id)
+    }
+
+    /// Newest first.
+    public var activeProviders: [IdentityProvider] {
         service.keyRing().activeProviders(at: now().nanoseconds).map(\.settings)
     }
 
@@ -95,15 +119,17 @@ extension MemoryOperations {
 
     /// Throws unless every shard can store the provider, and this node can get its signing keys.
     func requireUsable(_ provider: IdentityProvider, _ caller: Caller) async throws(OperationError) {
-        try await requireLevel(FeatureLevel.historyFixes, for: "an identity provider", caller)
+        let level = provider.requiredLevel
+        let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
+        try await requireLevel(level, for: feature, caller)
         // A shard that cannot read one setting gets no later ones, including revocations.
-        if let fleet = service.fleet(), service.keyRing().providers.isEmpty {
+        if let fleet = service.fleet(), providersLevel < level {
             let shards = await askOthers(of: fleet, within: Self.spreadMilliseconds) {
                 DescribeCall(timeoutMilliseconds: $0)
             }
-            for name in fleet.otherShardNames where shards[name]?.featureLevel ?? 0 < FeatureLevel.historyFixes {
+            for name in fleet.otherShardNames where shards[name]?.featureLevel ?? 0 < level {
                 throw .unavailable(
-                    "an identity provider needs feature level \(FeatureLevel.historyFixes) on every shard, "
+                    "\(feature) needs feature level \(level) on every shard, "
                         + "but '\(name)' \(shards[name] == nil ? "does not respond" : "has a lower one")")
             }
         }
