@@ -19,6 +19,7 @@ import uvloop  # type: ignore[import-not-found, unused-ignore]
 DIMENSIONS = 384
 MEANINGS = 8192
 CONTENT_WORDS = 36
+QUESTION_WORDS = 6
 SYLLABLES = [consonant + vowel for consonant in "bdfgklmnprtvz" for vowel in "aiou"]
 # Words 2n and 2n + 1 have the same meaning. No English suffix rule changes any of them.
 WORDS = random.Random(0).sample(["".join(parts) for parts in itertools.product(SYLLABLES, repeat=3)], 2 * MEANINGS)
@@ -42,7 +43,7 @@ def content(chance: random.Random) -> str:
 def question(chance: random.Random, answer: str) -> str:
     """Returns four words of `answer`, each replaced by its synonym half of the time, and two unrelated words."""
     words = [WORDS[NUMBERS[word] ^ chance.getrandbits(1)] for word in chance.sample(answer.split(), 4)]
-    return " ".join(words + random_words(chance, 2))
+    return " ".join(words + random_words(chance, QUESTION_WORDS - len(words)))
 
 
 def inflected(chance: random.Random, text: str) -> str:

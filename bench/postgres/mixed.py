@@ -7,9 +7,11 @@ endpoint in corpus.py: Mneme calls it itself, and the client calls it for Postgr
 import argparse
 import asyncio
 import base64
+import copy
 import json
 import os
 import random
+import re
 import signal
 import statistics
 import struct
@@ -107,6 +109,8 @@ class MnemeClient:
 @dataclass
 class PostgresClient:
     database: Any
+    # The connection for recalls, which may be `database`.
+    reader: Any
     embedder: Connection
     system: "Postgres"
 
@@ -118,12 +122,18 @@ class PostgresClient:
         return [struct.pack(">hh", corpus.DIMENSIONS, 0) + vector.astype(">f2").tobytes() for vector in vectors]
 
     async def fill(self, memories: list[Memory]) -> None:
+        if not self.system.row.has_vectors:
+            await self.database.executemany(rows.PLAIN_STORE, memories)
+            return
         vectors = await self.embed([f"{title} {content}" for _, title, content in memories])
         records = [(*memory, vector) for memory, vector in zip(memories, vectors)]
         columns = ["namespace", "title", "content", "embedding"]
         await self.database.copy_records_to_table("memories", records=records, columns=columns)
 
     async def store(self, memory: Memory) -> None:
+        if not self.system.row.has_vectors:
+            await self.database.fetchval(rows.PLAIN_STORE, *memory)
+            return
         [vector] = await self.embed([f"{memory[1]} {memory[2]}"])
         await self.database.fetchval(rows.STORE, *memory, vector)
 
@@ -131,9 +141,9 @@ class PostgresClient:
         [vector] = await self.embed([question])
         words = " | ".join(question.split())
         if self.system.row.is_wide:
-            found = await self.database.fetch(rows.WIDE_RECALL, vector, words)
+            found = await self.reader.fetch(rows.WIDE_RECALL, vector, words)
         else:
-            found = await self.database.fetch(rows.RECALL, namespace, vector, words)
+            found = await self.reader.fetch(rows.RECALL, namespace, vector, words)
         if self.system.row.has_defaults:
             self.system.touch([memory["id"] for memory in found])
         return [memory["title"] for memory in found]
@@ -141,6 +151,7 @@ class PostgresClient:
     async def close(self) -> None:
         self.embedder.writer.close()
         await self.database.close()
+        await self.reader.close()
 
 
 class Mneme:
@@ -157,7 +168,8 @@ class Mneme:
         self.admin_headers: dict[str, str] = {}
         endpoints = "--endpoints=" + ",".join(node.endpoint for node in self.nodes)
         sandbox.run("load", "--op=fill-register", "--keys=3", "--clients=3", endpoints, attempts=30)
-        sandbox.run("model", "use", "bench", f"--endpoint=http://127.0.0.1:{embedder_port}/v1", endpoints)
+        if row.has_vectors:
+            sandbox.run("model", "use", "bench", f"--endpoint=http://127.0.0.1:{embedder_port}/v1", endpoints)
 
     def administer(self, node: Node, path: str, body: object = None) -> Any:
         status, text = request(node.port, "POST" if body else "GET", f"/cluster/v1/{path}", body, self.admin_headers)
@@ -180,7 +192,7 @@ class Mneme:
 
     async def settle(self) -> None:
         """Waits until every memory has its vector on every node."""
-        for node in self.nodes:
+        for node in self.nodes if self.row.has_vectors else []:
             while (vectors := self.administer(node, "status")["vectors"])["memories"] != vectors["count"]:
                 await asyncio.sleep(0.02)
 
@@ -189,12 +201,16 @@ class Mneme:
 
     def summary(self) -> str:
         peak = max(node.mebibytes("VmHWM") for node in self.nodes)
-        unlinked = self.unlinked()
-        return f"{self.name}: a node had at most {peak} MiB resident, and ended with {unlinked} unlinked vectors."
+        unlinked = self.unlinked() if self.row.has_vectors else 0
+        text = f"{self.name}: a node had at most {peak} MiB resident, and ended with {unlinked} unlinked vectors."
+        metrics = "".join(request(node.port, "GET", "/metrics", None, self.admin_headers)[1] for node in self.nodes)
+        dropped = re.findall(r"^mneme_touches_dropped_total\S* (\S+)", metrics, re.MULTILINE)
+        return f"{text} The nodes dropped {sum(map(float, dropped)):.0f} touches." if dropped else text
 
 
 class Postgres:
     name = "PostgreSQL"
+    reading_servers = 1
 
     def __init__(self, directory: Path, row: rows.Row, embedder_port: int) -> None:
         self.url = script("postgres/cluster", "url", str(directory))
@@ -204,8 +220,18 @@ class Postgres:
         self.touches: Counter[object] = Counter()
         self.toucher: asyncio.Task[None] | None = None
 
-    async def open(self) -> Any:
-        database = await asyncpg.connect(self.url, server_settings=self.settings)
+    def on_standbys(self) -> "Postgres":
+        """Returns the same servers, of which all take recalls. A store waits until one standby has applied it."""
+        other = copy.copy(self)
+        other.name = "PostgreSQL, reading on standbys"
+        other.reading_servers = self.row.servers
+        other.settings = self.settings | {"synchronous_commit": "remote_apply"}
+        other.touches = Counter()
+        return other
+
+    async def open(self, server: int = 0) -> Any:
+        url = re.sub(r"\d+(?=/postgres$)", lambda port: str(int(port[0]) + server), self.url)
+        database = await asyncpg.connect(url, server_settings=self.settings)
         database.add_log_listener(self.show_notice)
         return database
 
@@ -226,9 +252,12 @@ class Postgres:
 
     async def connect(self, number: int) -> Client:
         database = await self.open()
-        await database.set_type_codec("halfvec", encoder=bytes, decoder=bytes, format="binary")
+        server = number % self.reading_servers
+        reader = await self.open(server) if server else database
+        for connection in (database, reader) if self.row.has_vectors else ():
+            await connection.set_type_codec("halfvec", encoder=bytes, decoder=bytes, format="binary")
         embedder = Connection(await asyncio.open_connection("127.0.0.1", self.embedder_port))
-        return PostgresClient(database, embedder, self)
+        return PostgresClient(database, reader, embedder, self)
 
     def touch(self, ids: list[object]) -> None:
         """Touches are gathered and written in the background, so that they delay no recall, as in Mneme."""
@@ -273,7 +302,8 @@ System = Mneme | Postgres
 @dataclass
 class Round:
     seconds: float = 0
-    server_seconds: float = 0
+    # The CPU time of each server.
+    server_seconds: list[float] = field(default_factory=list)
     recalls: list[float] = field(default_factory=list)
     stores: list[float] = field(default_factory=list)
     # The place of the wanted memory in the results of each recall that found it, from 0.
@@ -363,13 +393,14 @@ async def measure(system: System, memories: list[Memory], count: int, seconds: f
 
     warm_up, measured = Round(), Round()
     for result, duration in (warm_up, 1.0), (measured, seconds):
-        used, began = processor_seconds(system.processes), time.perf_counter()
+        used = {server: processor_seconds([server]) for server in system.processes}
+        began = time.perf_counter()
         await asyncio.gather(*(work(number, result, began + duration) for number in range(count)))
         await system.settle()
         result.seconds = time.perf_counter() - began
-        result.server_seconds = processor_seconds(system.processes) - used
+        result.server_seconds = [processor_seconds([server]) - used[server] for server in used]
     await disconnect(system, clients)
-    if not measured.recalls:
+    if system.row.recall_share and not measured.recalls:
         sys.exit(f"mixed: {system.name} got no recall in {seconds:g} s; raise --seconds")
     return measured
 
@@ -384,19 +415,25 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
         shares = statistics.quantiles(times, n=100)
         return f"{shares[49] * 1000:.1f} / {shares[98] * 1000:.1f}"
 
-    print("| clients | system | requests/s (range) | ratio | recall ms | store ms | server CPU ms | first / in ten % |")
-    print("|---:|---|---:|---:|---:|---:|---:|---:|")
+    print(
+        "| clients | system | requests/s (range) | ratio | recall ms | store ms | server CPU ms | first / in ten % "
+        "| busiest server's CPU ms, warm | first round: requests/s, recall ms |"
+    )
+    print("|---:|---|" + "---:|" * 8)
     for (count, name), rounds in results.items():
         own = rates(count, name)
         ratio = statistics.median(own) / statistics.median(rates(count, reference))
         recalls = [value for result in rounds for value in result.recalls]
         stores = [value for result in rounds for value in result.stores]
         places = [value for result in rounds for value in result.places]
-        processor = sum(result.server_seconds for result in rounds) / (len(recalls) + len(stores))
+        processor = sum(sum(result.server_seconds) for result in rounds) / (len(recalls) + len(stores))
+        found = " / ".join(f"{100 * n / len(recalls):.1f}" for n in (places.count(0), len(places))) if recalls else "-"
+        warm = rounds[1:] or rounds
+        busiest = sum(max(result.server_seconds) for result in warm) / sum(result.requests for result in warm)
         print(
             f"| {count} | {name} | {statistics.median(own):.0f} ({min(own):.0f} to {max(own):.0f}) | {ratio:.2f} "
-            f"| {latency(recalls)} | {latency(stores)} | {processor * 1000:.2f} "
-            f"| {100 * places.count(0) / len(recalls):.1f} / {100 * len(places) / len(recalls):.1f} |"
+            f"| {latency(recalls)} | {latency(stores)} | {processor * 1000:.2f} | {found} "
+            f"| {busiest * 1000:.2f} | {own[0]:.0f}, {latency(rounds[0].recalls)} |"
         )
 
 
@@ -410,7 +447,7 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
     sample = memories[0], worded(row, chance, corpus.question(chance, memories[0][2]))
     notes = []
     for system in systems:
-        if isinstance(system, Postgres):
+        if isinstance(system, Postgres) and row.schema:
             await system.execute(row.schema)
         print(f"mixed: storing {len(memories)} memories in {system.name}", file=sys.stderr)
         client = await system.connect(0)
@@ -420,6 +457,8 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
         await client.close()
         await system.settle()
         await system.prepare({memory[0] for memory in memories})
+        # A node begins its idle work after a pause.
+        await asyncio.sleep(5)
         await wait_until_quiet(system)
         if row.is_wide:
             # A node may put off work until the first recall that needs it. The rounds measure the state after that.
@@ -433,6 +472,8 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
             await measure(system, memories, row.servers, 1, seed=-1)
             await wait_until_quiet(system)
 
+    if isinstance(systems[0], Postgres) and row.servers > 1 and row.recall_share:
+        systems.insert(1, systems[0].on_standbys())
     results: dict[tuple[int, str], list[Round]] = {(n, system.name): [] for n in options.clients for system in systems}
     for number in range(options.rounds):
         for count in options.clients:
@@ -444,7 +485,7 @@ async def compare(name: str, systems: list[System], options: argparse.Namespace)
     for system in systems:
         if isinstance(system, Mneme):
             notes.append(system.summary())
-        elif options.explain:
+        elif options.explain and row.recall_share:
             await system.explain(*sample)
     print(
         f"**`{name}`: {row.description}.** "

@@ -30,6 +30,12 @@ ON CONFLICT (namespace, title) DO UPDATE
 SET content = excluded.content, embedding = excluded.embedding, updated_at = now(), expires_at = excluded.expires_at
 RETURNING id
 """
+PLAIN_STORE = """
+INSERT INTO memories (namespace, title, content) VALUES ($1, $2, $3)
+ON CONFLICT (namespace, title) DO UPDATE
+SET content = excluded.content, updated_at = now(), expires_at = excluded.expires_at
+RETURNING id
+"""
 # As in Mneme, the fifth access promotes a memory, and every tenth raises its priority.
 TOUCH = """
 UPDATE memories SET access_count = access_count + times, accessed_at = now(),
@@ -38,13 +44,11 @@ UPDATE memories SET access_count = access_count + times, accessed_at = now(),
     priority = least(10, priority + (access_count + times) / 10 - access_count / 10)
 FROM unnest($1::uuid[], $2::integer[]) AS touched (id, times) WHERE memories.id = touched.id
 """
-# Reciprocal rank fusion of the best 30 by meaning and the best 30 by words.
-FUSION = """best AS (
-    SELECT place, sum(1 / (60.0::float + rank)) AS score FROM ranked GROUP BY place ORDER BY score DESC LIMIT 10
-)
+RESULTS = """
 SELECT id, namespace, title, content, tier, priority, tags, metadata, created_at, updated_at, expires_at, score
 FROM best JOIN memories ON ctid = place ORDER BY score DESC"""
-# One scan of the namespace, which is small. An HNSW index would cost every store several ms.
+# One scan of the namespace, which is small. An HNSW index would cost every store several ms. The best 30 by meaning
+# and the best 30 by words are joined by reciprocal rank fusion.
 RECALL = f"""
 WITH question AS (SELECT to_tsquery('english', $3)), scored AS MATERIALIZED (
     SELECT ctid AS place, embedding <#> $2 AS distance,
@@ -54,27 +58,38 @@ WITH question AS (SELECT to_tsquery('english', $3)), scored AS MATERIALIZED (
     (SELECT place, rank() OVER (ORDER BY distance) FROM scored ORDER BY distance LIMIT 30)
     UNION ALL
     (SELECT place, rank() OVER (ORDER BY score DESC) FROM scored WHERE score IS NOT NULL ORDER BY score DESC LIMIT 30)
-), {FUSION}
+), best AS (
+    SELECT place, sum(1 / (60.0::float + rank)) AS score FROM ranked GROUP BY place ORDER BY score DESC LIMIT 10
+)
+{RESULTS}
 """
+# The sum of the weights of the question's words that a row contains. A subquery for each row would cost more.
+WORD_RANK = " + ".join(
+    f"CASE WHEN words @@ (SELECT terms[{n}] FROM question) THEN (SELECT weights[{n}] FROM question) ELSE 0 END"
+    for n in range(1, corpus.QUESTION_WORDS + 1)
+)
+CANDIDATES = f"""SELECT ctid AS place, embedding <#> $1 AS distance, {WORD_RANK} AS rank FROM memories
+    WHERE (expires_at IS NULL OR expires_at > now())"""
 # Ranking every row that has a common word would take most of the time. So, as in Mneme, the index is asked only for
 # the rarest words, and their rows are ranked by all words. A limit above 1 % of the rows finds no more answers.
+# `ts_rank` ignores how rare a word is, so words are weighted, and the two scores added, as in Mneme.
 WIDE_RECALL = f"""
-WITH question AS (SELECT to_tsquery('english', $2)), counted AS (
-    SELECT word, share, sum(share) OVER (ORDER BY share, word) AS total
+WITH counted AS MATERIALIZED (
+    SELECT word, share, -ln(share) AS weight, sum(share) OVER (ORDER BY share, word) AS total
     FROM word_counts WHERE word = ANY (tsvector_to_array(to_tsvector('english', $2)))
+), question AS (
+    SELECT array_agg(quote_literal(word)::tsquery) AS terms, array_agg(weight) AS weights, sum(weight) FROM counted
 ), rare AS (
     SELECT string_agg(quote_literal(word), ' | ')::tsquery FROM counted WHERE total <= greatest(share, 0.01)
-), by_meaning AS (
-    SELECT ctid AS place, embedding <#> $1 AS distance FROM memories
-    WHERE expires_at IS NULL OR expires_at > now() ORDER BY distance LIMIT 30
-), by_words AS (
-    SELECT ctid AS place, ts_rank(words, (TABLE question)) AS score FROM memories
-    WHERE words @@ (TABLE rare) AND (expires_at IS NULL OR expires_at > now()) ORDER BY score DESC LIMIT 30
-), ranked AS (
-    SELECT place, rank() OVER (ORDER BY distance) FROM by_meaning
-    UNION ALL
-    SELECT place, rank() OVER (ORDER BY score DESC) FROM by_words
-), {FUSION}
+), found AS (
+    ({CANDIDATES} ORDER BY distance LIMIT 30)
+    UNION
+    ({CANDIDATES} AND words @@ (TABLE rare) ORDER BY rank DESC LIMIT 120)
+), best AS (
+    SELECT place, (rank / greatest(max(rank) OVER (), 0.6 * (SELECT sum FROM question))) ^ 2 - distance AS score
+    FROM found ORDER BY score DESC LIMIT 10
+)
+{RESULTS}
 """
 
 
@@ -83,6 +98,7 @@ class Row:
     description: str
     servers: int = 3
     recall_share: float = 0.8
+    has_vectors: bool = True
     # Whether a recall covers all namespaces.
     is_wide: bool = False
     # Whether recalls touch, each namespace has its own key, and words are inflected.
@@ -99,4 +115,5 @@ ROWS = {
     "defaults": Row(
         "three servers, touches, restricted keys and inflected words", has_defaults=True, schema=SCHEMA + ACCESS_COLUMNS
     ),
+    "writes": Row("three servers, stores without vectors", recall_share=0, has_vectors=False, schema=""),
 }
