@@ -24,6 +24,7 @@ struct RecallWireTests {
         (query.isPrompt, query.isModelEnglish) = (true, true)
         query.wantsLaterFacts = true
         query.reach = .subtree
+        query.shared = ["ops/**"]
         query.ranking = .keyword
         query.filter = try ValueFilter(json: Array(#"{"user.name":"ann","year":{"$gte":2025}}"#.utf8))
         return query
