@@ -81,6 +81,10 @@ import Testing
         #expect(await older.expect(503, Self.create, body, by: nil).text.contains("level 14"))
     }
 
+    @Test func `a value may begin with an apostrophe`() throws {
+        #expect(try !ClaimRule(parsing: "read:a if city='s-Hertogenbosch").hasStrayQuote)
+    }
+
     @Test func `names neither collide nor nest`() async throws {
         let id = await node.bearing(try provider.token()).store(in: "people/sso:ada/x", by: nil)
         for (name, agent) in [

@@ -39,9 +39,9 @@ struct ClaimRule {
         }
     }
 
-    /// Whether a value begins with a quotation mark that did not enclose it, so that it is unlikely ever to match.
+    /// Whether a value begins with a double quote that did not enclose it. A name may begin with an apostrophe.
     var hasStrayQuote: Bool {
-        conditions.contains { $0.value.unicodeScalars.first?.properties.isQuotationMark == true }
+        conditions.contains { $0.value.prefix(1).contains(where: "\"“”„".contains) }
     }
 
     /// Returns `people/` for a rule with the pattern `people/{agent}/**`, and nil for one without the placeholder.
