@@ -56,7 +56,7 @@ public final class RerankingService: Sendable {
         var jobs: [RerankingJob] = []
 
         func hasSpareCore(_ options: Options) -> Bool {
-            recalls <= options.cores && jobs.count(where: \.hasWork) < options.threads
+            recalls <= options.cores && jobs.count(where: \.needsThread) < options.threads
         }
     }
 
@@ -143,6 +143,8 @@ private final class RerankingJob: Sendable {
     private let score: @Sendable (Int) -> Float
     /// The index of the first candidate that no thread has taken.
     private let next = Atomic(0)
+    /// The number of candidates that are being scored.
+    private let inProgress = Atomic(0)
     private let scored = AsyncStream<(index: Int, logit: Float)>.makeStream()
 
     init(count: Int, isOptional: Bool, score: @escaping @Sendable (Int) -> Float) {
@@ -151,8 +153,8 @@ private final class RerankingJob: Sendable {
         self.score = score
     }
 
-    /// Whether any candidate still waits for a thread.
-    var hasWork: Bool { next.load(ordering: .relaxed) < count }
+    /// Whether a candidate waits for a thread or occupies one, which it may still do after `end`.
+    var needsThread: Bool { next.load(ordering: .relaxed) < count || inProgress.load(ordering: .relaxed) > 0 }
 
     func work(while mayContinue: () -> Bool) {
         // On Linux this affects only the calling thread. It fails only if the thread's priority is already lower.
@@ -160,7 +162,10 @@ private final class RerankingJob: Sendable {
         while mayContinue() {
             let index = next.add(1, ordering: .relaxed).oldValue
             guard index < count else { return }
-            scored.continuation.yield((index, score(index)))
+            inProgress.add(1, ordering: .relaxed)
+            let logit = score(index)
+            inProgress.subtract(1, ordering: .relaxed)
+            scored.continuation.yield((index, logit))
         }
     }
 

@@ -266,6 +266,9 @@ private final class NumberReranker: TextReranking {
             let first = Self.start("context=sea&touch=false&explain=true" + option, on: node)
             for await _ in reranker.held { break }
             #expect(await node.expect(200, Self.recall + "&touch=false", by: "a") == plain)
+            // The thread is still busy after the recall whose reranking was ended has returned.
+            if read < 7 { _ = await first.value }
+            #expect(await node.expect(200, Self.recall + "&touch=false", by: "a") == plain)
             reranker.gate.signal()
             let response = try await JSONValue.parse(first.value.body)
             #expect(response["reranked"] == .count(read))
