@@ -200,7 +200,7 @@ let commandLine: [Target] = [
         name: "Doctor",
         dependencies: [
             "Client", "ClusterTools", "Embedding", "Import", "JSON", "MCPRelay", "Mining", "PersonalNode", "Posix",
-            "Projects", "Raft", "Server", "StoreAccess", "TLS", nioCore, nioPosix,
+            "Projects", "Raft", "Server", "StateMachine", "StoreAccess", "TLS", nioCore, nioPosix,
         ],
         path: "Sources/CLI/Doctor"),
     .target(

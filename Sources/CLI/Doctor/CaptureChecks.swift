@@ -1,8 +1,6 @@
 import Client
 import ClusterTools
 import Foundation
-import Import
-import JSON
 import MCPRelay
 import Mining
 import PersonalNode
@@ -33,12 +31,13 @@ struct CaptureChecks {
 
     func findings() async -> [Finding] {
         do {
-            let found = try await clientText()
+            let (found, notes) = try await clientText()
             let transcripts = try found.namespaces.isEmpty ? [:] : Self.transcripts()
-            return try found.namespaces.sorted().flatMap { namespace in
-                let copies = try found.copies(in: namespace) { Self.transcript(of: $0, transcripts) }
-                return findings(copies, in: namespace, transcripts)
-            }
+            return try notes
+                + found.namespaces.sorted().flatMap { namespace in
+                    let copies = try found.copies(in: namespace) { Self.transcript(of: $0, transcripts) }
+                    return findings(copies, in: namespace, transcripts)
+                }
         } catch let refused as ErrorResponse where refused.status < 500 {
             return [.ok(.capture, "conversations were not checked: \(refused)")]
         } catch {
@@ -85,73 +84,45 @@ struct CaptureChecks {
 
     // MARK: Transcripts
 
-    /// Returns the files and folders of Claude Code's sessions, by their names.
+    /// Returns the files and folders of Claude Code's sessions by their names, and Codex's files by their sessions.
     private static func transcripts() throws -> [String: String] {
-        let settings = AgentClient.claude.hooksPath(ProcessInfo.processInfo.environment) ?? ""
-        let projects = Files.parent(settings) + "/projects"
-        guard Files.exists(projects) else { return [:] }
-        var paths: [String: String] = [:]
+        func home(of client: AgentClient) -> String {
+            Files.parent(client.hooksPath(ProcessInfo.processInfo.environment) ?? "")
+        }
+        var paths = try Rollouts.newestPaths(in: home(of: .codex))
+        let projects = home(of: .claude) + "/projects"
+        guard Files.exists(projects) else { return paths }
         for folder in try Files.names(in: projects).map({ "\(projects)/\($0)" }) where Files.isDirectory(folder) {
             for name in try Files.names(in: folder) { paths[name] = "\(folder)/\(name)" }
         }
         return paths
     }
 
-    /// The id of a subagent's run is that of its session with a suffix.
+    /// The id of a subagent's run, or of the turns after an edited prompt, is that of its session with a suffix.
     private static func transcript(of conversation: String, _ transcripts: [String: String]) -> String? {
         let session = String(conversation.prefix { $0 != "#" && $0 != "/" })
+        if let rollout = transcripts[session], rollout.hasSuffix(".jsonl") { return rollout }
         if session == conversation { return transcripts[session + ".jsonl"] }
         return transcripts[session].map { $0 + "/subagents" }.flatMap { Files.exists($0) ? $0 : nil }
     }
 
     // MARK: Reading the store
 
-    private func clientText() async throws -> ClientText {
+    /// - Returns: Also a note if the deleted parts could not be read.
+    private func clientText() async throws -> (ClientText, notes: [Finding]) {
+        let client: StoreClient
         switch store {
-        case .nodes(let client, _): return try await Self.clientText(in: client)
+        case .nodes(let nodes, _): client = nodes
         case .personal(let directory):
             guard directory.endpoint.socketPath.map(Files.exists) == true,
                 await PersonalNode.isServed(at: directory.endpoint)
-            else {
-                return try Self.clientText(inStopped: directory.path + "/data/store")
-            }
-            return try await Self.clientText(
-                in: StoreClient(endpoints: store.endpoints, options: ClientOptions(apiKey: nil)))
+            else { return (try ClientText(inStopped: directory.path + "/data/store"), []) }
+            client = StoreClient(endpoints: store.endpoints, options: ClientOptions(apiKey: nil))
         }
-    }
-
-    private static func clientText(in client: StoreClient) async throws -> ClientText {
-        var found = ClientText()
-        for source in ClientText.sources {
-            let filter: JSONValue = ["mined_from": .string(source)]
-            try await client.forEachRow("/api/v1/memories", "memories", [("filter", filter.text)]) { found.add($0) }
+        var found = try await ClientText(in: client)
+        do { try await found.addDeleted(from: client) } catch let refused as ErrorResponse where refused.status < 500 {
+            return (found, [.ok(.capture, "deleted conversations were not checked: \(refused)")])
         }
-        let archives = try await client.onEachShard { try await $0.get("/api/v1/archive/stats").rows("by_namespace") }
-        let mined = found.namespaces
-        for namespace in Set(archives.joined().map { $0.string("namespace") })
-        where mined.contains(namespace) || namespace.hasSuffix("/conversations") || namespace.hasSuffix("-export") {
-            try await client.forEachRow("/api/v1/archive", "archived", [("namespace", namespace)]) { found.add($0) }
-        }
-        return found
-    }
-
-    /// Reads the database itself, because a personal node is usually stopped, and `doctor` starts none.
-    private static func clientText(inStopped store: String) throws -> ClientText {
-        var found = ClientText()
-        guard Files.exists(store + "/CURRENT") else { return found }
-        let generation = String(decoding: try Input.bytes(of: store + "/CURRENT"), as: UTF8.self).prefix(
-            while: \.isNumber)
-        let database = try SQLiteFile(inspecting: "\(store)/generation-\(generation)/state.db")
-        for (table, reason) in [("memories", "NULL"), ("archive", "archive_reason")] {
-            let sql = """
-                SELECT json_object('id', id, 'namespace', namespace, 'source', source, 'content', content,
-                'metadata', json(metadata), 'archive_reason', \(reason)) FROM \(table) WHERE source IN (?1, ?2)
-                """
-            let results = try database.rows(sql, ClientText.sources.map { .text($0) }) { row in
-                Result { found.add(try JSONValue.parse(row.text(0) ?? "")) }
-            }
-            for result in results { try result.get() }
-        }
-        return found
+        return (found, [])
     }
 }

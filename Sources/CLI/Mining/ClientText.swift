@@ -2,8 +2,8 @@ import Foundation
 import JSON
 import StoreAccess
 
-/// Finds the conversations in which releases up to 0.3.0 stored a client's own text as the user's: Claude Code's copies
-/// of its requests, which include what hooks added, and the sessions of Codex's automatic reviewer.
+/// Finds the conversations in which releases up to 0.3.0 stored a client's own text as a message: Claude Code's copies
+/// of its requests, which include what hooks added, Codex's summaries, and the sessions of its automatic reviewer.
 ///
 /// Mining such a conversation again stores its turns in new memories, and archives the old ones. Those can then be
 /// erased with their history, and no turn counts as removed.
@@ -20,7 +20,8 @@ package struct ClientText {
     }
 
     package static let sources = [MineFormat.claudeCode.source, MineFormat.codex.source]
-    /// The metadata field of a Claude Code session's parts that those releases did not write.
+    package static let defaultNamespaces = [MineFormat.claudeCode.defaultNamespace, MineFormat.codex.defaultNamespace]
+    /// The metadata field of a session's parts that those releases did not write.
     static let versionField = "mined_version"
     static let archiveReason = "replaced by a copy without the client's own text"
     private static let requestPhrases = [
@@ -41,17 +42,20 @@ package struct ClientText {
 
     package init() {}
 
-    static func mayHaveRequests(_ memory: JSONValue) -> Bool {
-        memory.string("source") == MineFormat.claudeCode.source && memory["metadata"]?[versionField] == nil
+    static func mayHaveClientText(_ memory: JSONValue) -> Bool {
+        sources.contains(memory.string("source")) && memory["metadata"]?[versionField] == nil
     }
 
     static func showsRequests(_ memory: JSONValue) -> Bool {
-        guard mayHaveRequests(memory) else { return false }
+        guard mayHaveClientText(memory), memory.string("source") == MineFormat.claudeCode.source else { return false }
         return memory.string("content").withCString { text in requestPhrases.contains { strstr(text, $0) != nil } }
     }
 
     /// The namespaces of the memories so far.
     package var namespaces: Set<String> { Set(parts.keys) }
+
+    /// Adds the last version of a memory that only the history still has.
+    package mutating func add(deleted memory: JSONValue) { add(memory.adding("archive_reason", "deleted")) }
 
     /// Adds a live or an archived memory.
     package mutating func add(_ memory: JSONValue) {
@@ -65,40 +69,46 @@ package struct ClientText {
 
     /// - Parameter transcript: Returns the path of a conversation's transcript, if this machine has it.
     package func copies(in namespace: String, transcript: (String) -> String?) throws -> [Copies] {
-        try parts[namespace, default: [:]].sorted { $0.key < $1.key }.compactMap { conversation, parts -> Copies? in
+        var rollouts = Rollouts()
+        return try parts[namespace, default: [:]].sorted { $0.key < $1.key }.compactMap {
+            conversation, parts -> Copies? in
             var copies = Copies(conversation: conversation)
             let parts = parts.sorted { $0.stored.id < $1.stored.id }
             if parts.contains(where: { $0.isReviewers && $0.stored.part == 1 }) {
                 copies.erasable = parts.map(\.stored.id)
                 return copies
             }
-            guard parts.contains(where: \.stored.mayHaveRequests) else { return nil }
-            let isKnown = try transcript(conversation).map(Self.beginsWithRequests) ?? false
+            guard parts.contains(where: \.stored.mayHaveClientText) else { return nil }
+            let file = transcript(conversation).flatMap(ExportFile.onDisk)
+            let isKnown = try file.map { try Self.hasClientText($0, &rollouts) } ?? false
             let isShown = parts.contains { $0.stored.showsRequests || $0.archiveReason == Self.archiveReason }
             guard isKnown || isShown else { return nil }
             let live = parts.filter { $0.archiveReason == nil }.map(\.stored)
-            copies.erasable = parts.filter { $0.archiveReason != nil && $0.stored.mayHaveRequests }.map(\.stored.id)
+            copies.erasable = parts.filter { $0.archiveReason != nil && $0.stored.mayHaveClientText }.map(\.stored.id)
             copies.replaceable = Self.replaceable(among: live, isKnown: isKnown).map(\.id)
-            copies.edited = live.filter { $0.isEdited && $0.mayHaveRequests }.map(\.id)
+            copies.edited = live.filter { $0.isEdited && $0.mayHaveClientText }.map(\.id)
             return copies
         }
     }
 
-    /// Reads a transcript up to its first answer. A part with only the end of a request has none of the phrases.
-    private static func beginsWithRequests(_ path: String) throws -> Bool {
-        guard let file = ExportFile.onDisk(path) else { return false }
+    /// Asks the transcript, because neither a summary nor the end of a request has any of the phrases. Claude Code's is
+    /// read only up to its first answer.
+    private static func hasClientText(_ file: ExportFile, _ rollouts: inout Rollouts) throws -> Bool {
         var records = try RecordReader(file)
+        var codex: Transcript?
         // A damaged transcript cannot replace the parts anyway.
         while let record = try? records.next(), record["type"] != "assistant" {
             if record["type"] == ClaudeCodeSession.requestCopyType { return true }
+            if codex == nil, record["type"] == "session_meta" { (codex, _) = rollouts.history(before: file, record) }
+            codex?.add(record)
         }
-        return false
+        return codex?.conversation?.hasClientText ?? false
     }
 
     /// Returns the parts of one conversation that `mine` replaces.
-    /// - Parameter isKnown: Whether the transcript has copies of requests, even if no part shows one.
+    /// - Parameter isKnown: Whether the transcript has such text, even if no part shows it.
     static func replaceable(among parts: [MinedNamespace.Stored], isKnown: Bool) -> [MinedNamespace.Stored] {
-        let candidates = parts.filter { $0.mayHaveRequests && !$0.isEdited }
+        let candidates = parts.filter { $0.mayHaveClientText && !$0.isEdited }
         return isKnown || candidates.contains(where: \.showsRequests) ? candidates : []
     }
 }

@@ -107,8 +107,8 @@ struct Conversation {
     var fork: (at: Instant, since: Instant)?
     /// Whether the transcript is damaged, or refers to records that it does not have.
     var mayLackRecords = false
-    /// Whether the transcript has copies of the client's requests. See `ClientText`.
-    var hasRequestCopies = false
+    /// Whether the transcript has text that earlier releases mistook for a message. See `ClientText`.
+    var hasClientText = false
     private(set) var messages: [Message] = []
     /// The messages that were taken back or are the client's own, and that an earlier run may have stored.
     private(set) var discarded: [Message] = []

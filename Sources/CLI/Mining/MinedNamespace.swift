@@ -25,7 +25,7 @@ final class MinedNamespace {
         let updatedAt: Instant?
         let bytes: Int
         /// See `ClientText`.
-        let mayHaveRequests: Bool
+        let mayHaveClientText: Bool
         let showsRequests: Bool
 
         init(_ memory: JSONValue) {
@@ -41,7 +41,7 @@ final class MinedNamespace {
             isEdited = fingerprint != current
             updatedAt = metadata.time("mined_updated_at")
             bytes = memory.string("content").utf8.count
-            mayHaveRequests = ClientText.mayHaveRequests(memory)
+            mayHaveClientText = ClientText.mayHaveClientText(memory)
             showsRequests = ClientText.showsRequests(memory)
         }
     }

@@ -6,15 +6,16 @@ import TextFormats
 extension Miner {
     /// Stores exactly the messages that such parts hold. The others may have been erased, or be meant for another store.
     func clean(_ original: Conversation, in namespace: MinedNamespace) async throws {
-        guard original.format == .claudeCode, !original.messages.isEmpty else {
+        guard ClientText.sources.contains(original.format.source), !original.messages.isEmpty else {
             return summary.skip(original, .repeated)
         }
         var redacted = original
         if let filter { _ = redacted.redact(with: filter) }
         for form in [original, redacted] { namespace.adoptFormerIDs(of: form) }
         if let session = original.parentSession { cleanedSessions.insert(session) }
+        if original.format == .codex, original.hasClientText { cleanedSessions.insert(original.id) }
         let stored = namespace.memories(of: original)
-        let replaced = ClientText.replaceable(among: stored, isKnown: original.hasRequestCopies)
+        let replaced = ClientText.replaceable(among: stored, isKnown: original.hasClientText)
         guard !replaced.isEmpty else { return summary.skip(original, .repeated) }
         let unedited = stored.filter { !$0.isEdited }
         let texts = try await texts(of: unedited).values
@@ -24,7 +25,7 @@ extension Miner {
         let held = namespace.ledger?.keys(in: unedited.map(\.id)) ?? []
         conversation.removedKeys = namespace.editedKeys(of: conversation)
             .union(namespace.ledger?.removedKeys(of: conversation.id, exceptIn: stored.map(\.id)) ?? [])
-        for piece in conversation.pieces where !held.contains(piece.key) {
+        for piece in conversation.pieces where held.isDisjoint(with: piece.keys) {
             if held.isEmpty, lines.isSuperset(of: piece.text.split(whereSeparator: \.isNewline)) { continue }
             conversation.removedKeys.insert(piece.key)
         }
@@ -39,12 +40,17 @@ extension Miner {
         namespace.put(current, conversation.id, from: conversation.format.source)
     }
 
-    /// Fails if the run of a subagent was not matched, so that a following `mneme erase` does not run.
+    /// Fails if the run of a subagent, or the turns after an edited prompt, were not matched, so that a following
+    /// `mneme erase` does not run.
     func reportUncleaned(in namespace: MinedNamespace) {
         for session in cleanedSessions.sorted() {
-            for parts in namespace.conversations(after: session + "#", from: MineFormat.claudeCode.source).values {
-                guard let part = ClientText.replaceable(among: parts, isKnown: false).first else { continue }
-                fail("memory \(part.id) is not cleaned, because no transcript matches it")
+            for format in [MineFormat.claudeCode, .codex] {
+                for parts in namespace.conversations(after: session + "#", from: format.source).values {
+                    guard let part = ClientText.replaceable(among: parts, isKnown: format == .codex).first else {
+                        continue
+                    }
+                    fail("memory \(part.id) is not cleaned, because no transcript matches it")
+                }
             }
         }
     }

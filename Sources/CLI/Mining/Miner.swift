@@ -33,7 +33,7 @@ package final class Miner {
     var deliveries: DeliveryLog?
     /// The fields that new parts take from those that they replace.
     var inheritedFields = JSONObject()
-    /// The sessions whose subagents a run that only cleans has read.
+    /// The sessions of which a run that only cleans has read every subagent or continuation.
     var cleanedSessions = Set<String>()
     /// The keys of the pieces that a capture sends, by the id of their memory.
     private var sentKeys: [String: [String]] = [:]
@@ -77,7 +77,7 @@ package final class Miner {
         }
         conversation.removedKeys = try await removedKeys(of: conversation, in: namespace)
         conversation.removedKeys.formUnion(try await withheldKeys(of: conversation, in: namespace))
-        if options.isCapture || conversation.hasRequestCopies {
+        if options.isCapture || conversation.hasClientText {
             conversation.removedKeys.formUnion(namespace.editedKeys(of: conversation))
         }
         let (parts, source) = (conversation.parts, conversation.format.source)
@@ -95,7 +95,7 @@ package final class Miner {
         }
         summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
         try deliveries?.noteAttempt()
-        let replaced = ClientText.replaceable(among: stored, isKnown: conversation.hasRequestCopies)
+        let replaced = ClientText.replaceable(among: stored, isKnown: conversation.hasClientText)
         if try await lacksStoredMessages(conversation, parts, stored, isReplacing: !replaced.isEmpty) {
             stored += try await append(conversation, id: id, to: stored, in: namespace)
         } else {
@@ -150,7 +150,7 @@ package final class Miner {
                 "mined_from": .string(conversation.format.source), "mined_id": .string(id),
                 "mined_part": .count(number), "mined_hash": .string(fingerprint),
                 "mined_updated_at": .optional(conversation.updatedAt.map { Timestamp.text($0) }),
-                ClientText.versionField: conversation.format == .claudeCode ? 2 : nil,
+                ClientText.versionField: ClientText.sources.contains(conversation.format.source) ? 2 : nil,
             ])
             let candidates = byPart[number] ?? []
             summary.messagesKept += part.messages

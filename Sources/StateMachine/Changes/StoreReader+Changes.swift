@@ -243,9 +243,14 @@ extension Change {
         if !statement.isNull(14) { clockVersion = UInt64(bitPattern: statement.int64(14)) }
         let bytes = statement.blob(8)
         guard !bytes.isEmpty else { return }
-        var reader = ByteReader(bytes)
-        do throws(CodecError) { before = try OutcomeCodec.readMemory(from: &reader) } catch {
+        do throws(CodecError) { before = try Self.memory(before: bytes) } catch {
             throw StoreError(doing: "read change \(number)", message: "the previous memory cannot be decoded: \(error)")
         }
+    }
+
+    /// Decodes the column `before`.
+    package static func memory(before bytes: [UInt8]) throws(CodecError) -> Memory {
+        var reader = ByteReader(bytes)
+        return try OutcomeCodec.readMemory(from: &reader)
     }
 }

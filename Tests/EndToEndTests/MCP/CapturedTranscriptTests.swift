@@ -94,4 +94,49 @@ struct CapturedTranscriptTests {
             grep 'One.*Noted' all.json
             """#)
     }
+
+    @Test(arguments: ["true", "mneme personal stop"])
+    func `doctor finds a client's text in the history of a deleted part`(stop: String) async throws {
+        try await shell(
+            #"""
+            say user 'SessionStart hook additional context: swordfish'
+            say assistant Noted
+            capture
+            id=$(holder swordfish)
+            mneme export | sed s/mined_version/other/ > all.json
+            port=${MNEME_ENDPOINTS##*:}
+            elsewhere
+            mneme import all.json
+            mneme delete $id
+            \#(stop)
+            mneme doctor --connection personal --port $port | grep -o "mneme erase .* $id" > commands
+            source ./commands
+            mneme doctor --connection personal --port $port | lacks 'own text'
+            """#)
+    }
+
+    @Test func `the commands of doctor erase a summary of Codex, and keep the turns`() async throws {
+        try await shell(
+            #"""
+            echo '{"type":"session_meta","payload":{"id":"s"}}' > s.jsonl
+            printf '{"type":"response_item","payload":{"type":"message","role":"%s","content":"%s"}}\n' \
+              user One assistant swordfish assistant Noted >> s.jsonl
+            capture
+            mneme export | sed s/mined_version/other/ > all.json
+            port=${MNEME_ENDPOINTS##*:}
+            elsewhere
+            mneme import all.json
+            mkdir -p ~/.codex/sessions/2026
+            rollout=~/.codex/sessions/2026/rollout-2026-03-09T10-15-00-s.jsonl
+            cp s.jsonl $rollout
+            mneme doctor --connection personal --port $port | lacks 'own text'
+            sed -i '3s/^{/{"metadata":{"compaction_output":true},/' $rollout
+            mneme doctor --connection personal --port $port | grep -o 'mneme mine --clean.*' > commands
+            source ./commands
+            mneme export > all.json
+            lacks swordfish all.json
+            grep 'One.*Noted' all.json
+            mneme doctor --connection personal --port $port | lacks 'own text'
+            """#)
+    }
 }

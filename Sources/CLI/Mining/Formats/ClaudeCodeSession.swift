@@ -68,7 +68,7 @@ struct ClaudeCodeSession {
         position += 1
         tree.add(record)
         guard record["type"] == Self.requestCopyType else { return }
-        session.hasRequestCopies = true
+        session.hasClientText = true
         let text = SessionBlocks(content, by: speaker, isFromCodex: false).text
         session.discard((replies.texts(inClaudeCode: record) + [text]).joinedLines, by: speaker)
     }

@@ -117,7 +117,10 @@ struct CodexSession {
         let speaker = message.string("role")
         let blocks = SessionBlocks(message["content"], by: speaker, isFromCodex: true)
         let (key, formerKey) = nextKeys(for: message)
-        if Self.isInserted(message, of: record) { return leaveOut(blocks.text, by: speaker, as: .hidden) }
+        if Self.isInserted(message, of: record) {
+            if !blocks.text.isEmpty { session.hasClientText = true }
+            return leaveOut(blocks.text, by: speaker, as: .hidden)
+        }
         if isReplaced { return leaveOut(blocks.text, by: speaker, as: .otherBranch) }
         let hasImage = message.rows("content").contains { $0["type"] == "input_image" }
         if speaker == "user", !blocks.text.isEmpty || hasImage { turns.append(session.messages.count) }

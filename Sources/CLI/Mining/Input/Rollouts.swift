@@ -6,7 +6,7 @@ import StoreAccess
 ///
 /// After an edited prompt or a fork, Codex starts a file with only the new turns. The `history_base` in its header
 /// names the file that has the earlier ones, which can have a base too.
-struct Rollouts {
+package struct Rollouts {
     /// The parts of `rollout-TIME-SESSION.jsonl`, and of `rollout-TIME-SESSION_CONTINUATION.jsonl` after an edit.
     struct Name {
         private static let prefixLength = "rollout-2026-03-09T10-15-00-".count
@@ -34,6 +34,18 @@ struct Rollouts {
     /// The order of each session's newest file in the input.
     private var newest: [String: String] = [:]
     private var searchedFolders = Set<String>()
+
+    /// Returns the path of each session's newest file in Codex's home folder, by the session's id.
+    package static func newestPaths(in home: String) throws -> [String: String] {
+        let files = try folderNames.map { "\(home)/\($0)" }.filter(Files.isDirectory).flatMap(ExportFile.all(at:))
+        var rollouts = Rollouts()
+        rollouts.add(input: files)
+        var paths: [String: String] = [:]
+        for file in files where !rollouts.isSuperseded(file) {
+            if let name = Name(file.name) { paths[name.session] = file.path }
+        }
+        return paths
+    }
 
     mutating func add(input files: [ExportFile]) {
         index(files)
