@@ -4,7 +4,7 @@
 /// state, so apply must not read a clock, use random numbers, or depend on batch boundaries.
 final class ApplyContext {
     let database: Database
-    let statements: ApplyStatements
+    var statements: ApplyStatements
     var digest: StateDigest
     var meta: Meta
     var outcomeLedger: OutcomeLedger
@@ -81,14 +81,14 @@ final class ApplyContext {
 
     init(database: Database, options: StoreOptions) throws(StoreError) {
         self.database = database
-        self.statements = try ApplyStatements(database)
         self.digest = StateDigest()
         self.meta = try Meta.read(database)
+        database.schemaVersion = meta.schemaVersion
+        self.statements = try ApplyStatements(database)
         self.outcomeLedger = try OutcomeLedger(database, options: options)
         self.textTailEntriesMax = options.textTailEntriesMax
         self.index = meta.applied.index
         self.logTime = meta.applied.logTimeNanoseconds
-        database.schemaVersion = meta.schemaVersion
         textChanges = try TextIndexChanges(database)
         lastLeaseChange = index
         standardsCount = try database.integer("SELECT count(*) FROM standards")

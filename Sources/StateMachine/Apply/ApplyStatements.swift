@@ -1,4 +1,4 @@
-/// The statements of the apply path, prepared once.
+/// The statements of the apply path, prepared in advance.
 ///
 /// None of them may change several rows or fire a trigger: SQLite would open a
 /// statement savepoint, which makes FTS5 flush its pending terms (docs/internals/decisions/002-sqlite-c-api.md).
@@ -17,6 +17,9 @@ struct ApplyStatements {
     let deleteText: Statement
     let touchedByID: Statement
     let updateAccessed: Statement
+    /// These two are nil below the feature level of `AccessCounts`.
+    private(set) var putAccess: Statement?
+    private(set) var deleteAccess: Statement?
     let updateTouched: Statement
     let updatePromoted: Statement
     let registerByKey: Statement
@@ -57,10 +60,14 @@ struct ApplyStatements {
             "INSERT INTO memories_fts (memories_fts, rowid, title, content, tags) VALUES ('delete', ?1, ?2, ?3, ?4)")
         touchedByID = try prepare(
             """
-            SELECT row, tier, priority, access_count, version, updated_at, expires_at, confidence, namespace FROM memories
-            WHERE \(ApplyStatements.exactID)
+            SELECT row, tier, priority, \(AccessCounts.countSQL), version, updated_at, expires_at, confidence, namespace
+            FROM memories WHERE \(ApplyStatements.exactID)
             """)
         updateAccessed = try prepare("UPDATE memories SET access_count = ?2, last_accessed_at = ?3 WHERE row = ?1")
+        if database.has(.accessesAreSeparate) {
+            putAccess = try prepare("INSERT OR REPLACE INTO accesses VALUES (?4, ?1, ?2, ?3)")
+            deleteAccess = try prepare("DELETE FROM accesses WHERE namespace = ?2 AND row = ?1")
+        }
         updateTouched = try prepare(
             "UPDATE memories SET access_count = ?2, last_accessed_at = ?3, expires_at = ?4 WHERE row = ?1")
         updatePromoted = try prepare(

@@ -38,6 +38,7 @@ extension ApplyContext {
         try removeText(existing)
         try statements.deleteMemory.bind(1, existing.row)
         try statements.deleteMemory.run()
+        try removeAccess(row: existing.row, in: existing.memory.namespace)
         written.add(namespace: existing.memory.namespace)
         digest.memoryRemoved(row: existing.row, id: existing.memory.id)
         try forgetVector(row: existing.row)
@@ -120,6 +121,7 @@ extension ApplyContext {
             try statement.bind(17, memory.title)
         }
         try statement.run()
+        try removeAccess(row: existing.row, in: old.namespace)
         // An import may have given the id to a new memory since the version that is brought back.
         if isReverting, memory.createdAt != old.createdAt {
             let values: [Value] = [.integer(existing.row), .text(memory.createdAt)]

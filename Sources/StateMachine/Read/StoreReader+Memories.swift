@@ -64,7 +64,7 @@ extension StoreReader {
             agentID: query.agentID)
         parts.requireVisible(from: visibilityScope)
         parts.requireMetadata(query.filter)
-        if query.isUnreadOnly { parts.require("access_count = 0") }
+        if query.isUnreadOnly { parts.require("\(AccessCounts.countSQL) = 0") }
         if let inbox = query.onlyInbox {
             parts.require("(\(MessageRow.isNotMessageSQL) OR namespace = ?)", .text(inbox))
         }

@@ -57,8 +57,8 @@ struct RecallContents {
     private mutating func readRows(_ database: Database) throws(StoreError) {
         let statement = try database.statement(
             """
-            SELECT row, namespace, tier, scope, created_at, expires_at, tags, version, priority, access_count, confidence,
-                updated_at, agent_id, CASE WHEN row_passes(row) THEN content END
+            SELECT row, namespace, tier, scope, created_at, expires_at, tags, version, priority, \(AccessCounts.countSQL),
+                confidence, updated_at, agent_id, CASE WHEN row_passes(row) THEN content END
             FROM memories ORDER BY row
             """)
         defer { statement.reset() }

@@ -15,7 +15,7 @@ struct RecallCandidate {
 extension StoreReader {
     /// `ScoreUpperBound` is an upper bound on this and `recency`, and must be updated whenever they change.
     static let weights = """
-        memories.priority * 0.5 + min(memories.access_count, 50) * 0.1 + memories.confidence * 2.0
+        memories.priority * 0.5 + min(\(AccessCounts.countSQL), 50) * 0.1 + memories.confidence * 2.0
         """
     static let tierBonus = "CASE memories.tier WHEN 2 THEN 3.0 WHEN 1 THEN 1.0 ELSE 0.0 END"
     /// NULL for a row whose `updated_at` is not a timestamp, or is exactly ten days after `now`.

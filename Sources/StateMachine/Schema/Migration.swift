@@ -13,6 +13,7 @@ extension ApplyContext {
             if step == .baseline, level >= FeatureLevel.changeStream { continue }
             try setSchemaVersion(step.rawValue + (meta.hasWordIndex ? 1 : 0))
             if step == .changeStream { try normalizeAuxiliaryTables() }
+            if step == .accessesAreSeparate { statements = try ApplyStatements(database) }
             digest.migrated(to: meta.schemaVersion)
             try prepareRows(for: step)
         }

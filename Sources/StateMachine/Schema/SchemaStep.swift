@@ -33,7 +33,7 @@ enum SchemaStep: Int64, CaseIterable {
         case .externalVectors: (FeatureLevel.externalVectors, Table.ofLevel11, Table.level11Definitions)
         case .fleet: (FeatureLevel.fleet, Table.ofLevel12, Table.level12Definitions)
         case .historyFixes: (FeatureLevel.historyFixes, Table.ofLevel13, Table.level13Definitions)
-        case .facts: (FeatureLevel.facts, [], [])
+        case .facts: (FeatureLevel.facts, [.accesses], [AccessCounts.definition])
         }
     }
 }

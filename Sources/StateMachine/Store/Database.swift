@@ -144,7 +144,8 @@ final class Database {
     func statement(_ sql: String) throws(StoreError) -> Statement {
         if let known = statements[sql] { return known }
         if statements.count >= Database.statementsMax { statements.removeAll() }
-        let made = try Statement(database: handle, sql: withAbsentTablesEmpty(sql))
+        let adapted = has(.accessesAreSeparate) ? sql : withAbsentTablesEmpty(AccessCounts.withoutTable(sql))
+        let made = try Statement(database: handle, sql: adapted)
         statements[sql] = made
         return made
     }

@@ -11,8 +11,8 @@ struct MemoryRow {
     var tagsText: String
 
     static let columns = """
-        row, id, tier, priority, confidence, access_count, version, created_at, updated_at, last_accessed_at, \
-        expires_at, source, namespace, title, tags, metadata, content
+        row, id, tier, priority, confidence, \(AccessCounts.countSQL), version, created_at, updated_at, \
+        \(AccessCounts.timeSQL), expires_at, source, namespace, title, tags, metadata, content
         """
 
     /// Reads the current row of a statement that selected `columns`.

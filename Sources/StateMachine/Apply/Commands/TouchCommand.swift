@@ -66,7 +66,12 @@ extension ApplyContext {
             if meta.has(.externalVectors), after.tier == old.tier, concernsFeed(after, over: old) {
                 try record(.recalled, id: id)
             }
-            try write(after, over: old, row: before.row, whole: promotedOrRaised)
+            if promotedOrRaised || !after.expiresAt.hasSameBytes(as: old.expiresAt) {
+                try write(after, row: before.row, whole: promotedOrRaised)
+                try removeAccess(row: before.row, in: before.namespace)
+            } else {
+                try writeAccess(count: after.accessCount, at: command.at, row: before.row, in: before.namespace)
+            }
             written.add(namespace: before.namespace)
             digest.memoryTouched(row: before.row, after)
             let scoreBound = ScoreUpperBound(
@@ -124,15 +129,12 @@ extension ApplyContext {
         return (statement.int64(0), columns, statement.double(7), statement.text(8))
     }
 
-    private func write(_ columns: TouchedColumns, over old: TouchedColumns, row: Int64, whole: Bool) throws(StoreError)
-    {
-        let setsExpiry = whole || !columns.expiresAt.hasSameBytes(as: old.expiresAt)
-        let statement =
-            whole ? statements.updatePromoted : setsExpiry ? statements.updateTouched : statements.updateAccessed
+    private func write(_ columns: TouchedColumns, row: Int64, whole: Bool) throws(StoreError) {
+        let statement = whole ? statements.updatePromoted : statements.updateTouched
         try statement.bind(1, row)
         try statement.bind(2, columns.accessCount)
         try statement.bind(3, columns.lastAccessedAt)
-        if setsExpiry { try statement.bind(4, columns.expiresAt) }
+        try statement.bind(4, columns.expiresAt)
         if whole {
             try statement.bind(5, Int64(columns.tier.rawValue))
             try statement.bind(6, columns.priority)
