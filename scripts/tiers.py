@@ -1,6 +1,8 @@
-"""Assigns each test to one of three tiers. A test that is not named here runs for every commit."""
+"""Assigns each test to one of three tiers. A test that is neither named here nor marked runs for every commit."""
 
+import functools
 import re
+from pathlib import Path
 
 # Each tier, and the first command that runs it.
 TIERS = {"commit": "make test", "push": ".ci/run", "release": "make check-all"}
@@ -10,23 +12,6 @@ PUSH_TARGETS = [
     "EndToEndTests", "FuzzersTests", "HarnessTests", "HistoryCheckersTests", "LegacyPeerTests", "ReportTests",
     "SimulatorTests", "StoreSimulationTests",
 ]
-
-# Slow Swift tests, as patterns for the start of `Target.Suite/test`. The first that matches decides.
-SLOW_TESTS = {
-    "RaftCoreTests.ChaosTests/(membership|leases)": "push",
-    "RaftTests.SimulationTests/`bugs 42 and 59": "push",
-    "StateMachineTests.ApplyLimitTests/`a command that overflows the text buffer": "push",
-    "ClusterToolsTests.FleetCheckTests/`a shard that contradicts": "release",
-    "StateMachineTests.TextCacheTests/`small caches": "release",
-    "EndToEndTests.ProjectEndToEndTests/`(origin can|the clone of a|an old project|old worktrees|with keys,)":
-        "release",
-    "EndToEndTests.ProjectEndToEndTests/`(a hook ignores a key file|an entry.s key file)": "release",
-    "EndToEndTests.KeysEndToEndTests/`cluster up passes flags": "release",
-    "EndToEndTests.OutageFederationTests/`a thousand mixed changes": "release",
-    "EndToEndTests.VolumeFederationTests/`(10,000 rows|large rows are pulled from a peer`)": "release",
-    "EndToEndTests.HookMemoryTests/`(an erasure without|a removed part stays out if|a copy with|ai-memory)": "release",
-    "EndToEndTests.HookMemoryTests/`(an erased part stays out when|a project does not move|a hook )": "release",
-}
 
 # The tests of the Python adapters. They need the frameworks, which are slow to install and to import.
 ADAPTERS = [
@@ -69,9 +54,21 @@ SCRIPTS = {
 }
 
 
+@functools.cache
+def marked_tests(target: str) -> dict[str, str]:
+    """Returns the tiers of the Swift tests whose body begins with a comment such as `// Tier: release`, by name."""
+    marked: dict[str, str] = {}
+    for path in Path("Tests", target).rglob("*.swift"):
+        text = path.read_text()
+        found = re.findall(rf"func (`[^`]*`|\w+)[^{{]*{{\n *// Tier: ({'|'.join(TIERS)})\n", text)
+        if len(found) != text.count("// Tier:"):
+            raise SystemExit(f"test: {path} has a tier that is unknown, or not on the first line of a test's body")
+        marked.update(found)
+    return marked
+
+
 def tier_of(test: str) -> str:
-    """Returns the tier of the Swift test with this identifier."""
-    for pattern, tier in SLOW_TESTS.items():
-        if re.match(pattern, test):
-            return tier
-    return "push" if test.partition(".")[0] in PUSH_TARGETS else "commit"
+    """Returns the tier of the Swift test with the identifier `Target.Suite/name(labels)`."""
+    target = test.partition(".")[0]
+    name = re.sub(r"\([\w:]*\)$", "", test.partition("/")[2])
+    return marked_tests(target).get(name, "push" if target in PUSH_TARGETS else "commit")

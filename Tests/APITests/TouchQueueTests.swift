@@ -82,7 +82,7 @@ import Testing
         #expect(failing.droppedCount == 6)
     }
 
-    @Test func `a stopping node proposes what has gathered`() async throws {
+    @Test func `shutdown flushes queued access counts`() async throws {
         await queue.drain()
         #expect(try takeProposed() == [["a", "b"]])
     }

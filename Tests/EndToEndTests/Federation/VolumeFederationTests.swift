@@ -16,6 +16,7 @@ import Testing
     }
 
     @Test func `10,000 rows with one timestamp are pulled from a peer that pages only by time`() async throws {
+        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1
@@ -38,6 +39,7 @@ import Testing
     }
 
     @Test func `10,000 rows with one timestamp are pushed to a peer and pulled by another in one page`() async throws {
+        // Tier: release
         var options = Mesh.Options()
         options.quorum = 1
         try await Mesh.run(options) { mesh in
@@ -60,6 +62,7 @@ import Testing
     }
 
     @Test func `large rows are pulled from a peer`() async throws {
+        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1

@@ -110,9 +110,10 @@ STEPS = [
 class Test(Checkout):
     def prepare(self, swift="echo Test run with 2 tests in 1 suite", script="true"):
         self.append("scripts/tiers.py", f"""
-PUSH_TARGETS, SLOW_TESTS = ["B"], {{"A.Slow/": "release"}}
+PUSH_TARGETS = ["B"]
 SCRIPTS = {{"script": ("commit", {script!r}), "later": ("push", "false")}}
 """)
+        self.append("Tests/A/Slow.swift", "@Test func c() {\n    // Tier: release\n}\n")
         self.append("Tests/B/S.swift", "@Test func a() {}\n@Test(arguments: [1])\nfunc `b c`(n: Int) {}\n")
         program = ".build/debug/mnemePackageTests.xctest"
         self.append(program, f"""#!/bin/sh
