@@ -103,7 +103,7 @@ let client: [Target] = [
 /// One running node: its interfaces, operations and background jobs.
 let server: [Target] = [
     .target(name: "RaftAdapter", dependencies: ["Raft", "StateMachine"], path: "Sources/Server/RaftAdapter"),
-    .target(name: "Service", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Service"),
+    .target(name: "Service", dependencies: ["RaftCore", "Retry", "StateMachine"], path: "Sources/Server/Service"),
     .target(name: "Gossip", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Gossip"),
     .target(
         name: "Operations",
@@ -143,7 +143,8 @@ let server: [Target] = [
         name: "Server",
         dependencies: [
             "API", "BackupFormat", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
-            "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Service", "StateMachine",
+            "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Retry", "Service",
+            "StateMachine",
             "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
@@ -161,7 +162,8 @@ let commandLine: [Target] = [
     .target(
         name: "Import",
         dependencies: [
-            "Client", "ClusterTools", "CSQLite", "JSON", "LegacySync", "MnemeHTTPClient", "Posix", "TextFormats", "TLS",
+            "Client", "ClusterTools", "CSQLite", "JSON", "LegacySync", "MnemeHTTPClient", "Posix", "Retry",
+            "TextFormats", "TLS",
             nioCore, nioPosix,
         ],
         path: "Sources/CLI/Import"),
@@ -194,7 +196,7 @@ let commandLine: [Target] = [
         name: "LegacyCLI",
         dependencies: [
             "APICodec", "Client", "ClusterTools", "Import", "JSON", "MCP", "MCPRelay", "Mining", "MnemeCrypto",
-            "PersonalNode", "Posix", "Projects", "StoreAccess", "TextFormats",
+            "PersonalNode", "Posix", "Projects", "Retry", "StoreAccess", "TextFormats",
         ], path: "Sources/CLI/LegacyCLI"),
     .target(
         name: "Doctor",
@@ -212,7 +214,8 @@ let commandLine: [Target] = [
         dependencies: [
             "BackupFormat", "Benchmarks", "Client", "ClusterTools", "Doctor", "Drills", "Embedding", "Failpoint",
             "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "Mining", "MnemeCrypto", "ModelHub",
-            "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Server", "StateMachine",
+            "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry", "Server",
+            "StateMachine",
             "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser, logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants),
     .target(

@@ -40,6 +40,7 @@ final class ClientRoots: Sendable {
     /// Returns whether a line is the response to one of those requests.
     func accept(_ bytes: [UInt8]) -> Bool {
         let response: JSONValue
+        // The line is then relayed, and answered with the error.
         do { response = try JSONValue.parse(bytes) } catch { return false }
         guard let id = response["id"]?.stringValue, id.hasPrefix(Self.idPrefix) else { return false }
         let directory = response["result"].flatMap(Self.directory)

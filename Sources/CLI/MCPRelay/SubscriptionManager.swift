@@ -1,5 +1,6 @@
 import JSON
 import MCP
+import Retry
 import StoreAccess
 
 /// Manages the resource subscriptions of a session. All of them share one position in the cluster's replicated record
@@ -80,7 +81,7 @@ actor SubscriptionManager {
             } catch {
                 // The position is unchanged, so no change is missed. The pause avoids rapid retries against a node that
                 // cannot start.
-                do { try await Task.sleep(for: .seconds(2)) } catch { break }
+                guard await Task.pause(for: .seconds(2)) else { break }
                 continue
             }
             position = result["last"] ?? position

@@ -170,7 +170,7 @@ package actor NodeLink {
             if let full = failures.values.first(where: \.isDiskFull) { throw full }
             let keepsWaiting = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortTimeout)
             if case .cluster = destination, !keepsWaiting, !failures.values.contains(where: \.isListening) { break }
-            do { try await Task.sleep(for: pause) } catch { break }
+            guard await Task.pause(for: pause) else { break }
             attemptTimeout = min(attemptTimeout * 2, limit)
             pause = backoff.next()
         } while .now + pause < deadline
@@ -216,6 +216,7 @@ package actor NodeLink {
         }
         if outcome == .answered { return response }
         let reply: JSONValue
+        // A proxy may respond with a page instead of JSON.
         do { reply = try JSONValue.parse(response.bodyBytes) } catch { reply = .null }
         let reason = reply["result"]?.toolText ?? reply["error"]?["message"]?.stringValue
         throw Failure(reason: reason ?? outcome.rawValue, mayHaveTakenEffect: outcome == .unknown)

@@ -224,6 +224,7 @@ package struct StoreClient: Sendable {
     private func jsonResponse(to request: ClientRequest) async throws -> JSONValue {
         let response = try await response(to: request)
         let body: JSONValue?
+        // A body that is not JSON is reported below, with its status.
         do { body = try JSONValue.parse(response.bodyBytes) } catch { body = nil }
         if (200..<300).contains(response.status), let body {
             MemoryOutput.warnOfMissingShards(in: body)

@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Foundation
 import Logging
+import Retry
 import Server
 
 /// The flags with which one command line serves a node for its whole life.
@@ -121,7 +122,7 @@ struct Discovery {
     /// Ends the process if the cluster turns out to exist without this node, because its members were down at first.
     func exitIfClusterAppears(_ bootstrap: BootstrapRecord) async {
         while isBootstrapping(bootstrap) {
-            do { try await Task.sleep(for: Self.pause) } catch { return }
+            guard await Task.pause(for: Self.pause) else { return }
             // The first election needs this node's vote, so a cluster that has started without it is an older one.
             let exists = await survey.run().contains { $0.startedCluster != nil }
             if exists, isBootstrapping(bootstrap) { Self.exitToJoin() }

@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import JSON
 import Logging
+import Retry
 import Server
 
 /// Checks that `--join` or `--discover` leads to the cluster that an existing data directory belongs to.
@@ -67,7 +68,7 @@ struct JoinCheck {
     func waitForRestoredCluster() async -> OtherCluster? {
         var check = self
         while !check.pending.endpoints.isEmpty {
-            do { try await Task.sleep(for: Self.retryInterval) } catch { return nil }
+            guard await Task.pause(for: Self.retryInterval) else { return nil }
             guard let other = await check.findOtherCluster() else { continue }
             if ExistingDirectory.isRestored(clusterName: other.name) { return other }
             logger.warning("\(flag) \(other.endpoint) leads to another cluster, '\(other.name)'; correct the flag")

@@ -133,6 +133,7 @@ public actor MemoryWatch: AsyncSequence, AsyncIteratorProtocol {
         let deadline = ContinuousClock.now + Self.silenceMax
         while let open, unparsed.count < Self.blockBytesMax, ContinuousClock.now < deadline, !Task.isCancelled {
             let chunk: StreamedResponse.Chunk
+            // The caller reconnects, and reports it if that fails too.
             do { chunk = try await open.stream.next(within: Self.pollTime) } catch { return false }
             if let bytes = chunk.response?.bodyBytes, !bytes.isEmpty {
                 unparsed = ArraySlice(Array(unparsed) + bytes)
@@ -151,6 +152,7 @@ public actor MemoryWatch: AsyncSequence, AsyncIteratorProtocol {
 
     /// Cancellation only shortens the pause, because the callers check for it.
     private func pause() async {
+        // The sleep fails only if the task is cancelled.
         do { try await Task.sleep(for: .milliseconds(client.options.roundPauseMilliseconds)) } catch { return }
     }
 

@@ -22,6 +22,7 @@ extension RaftCore {
     /// Returns true if every configuration in `entries` can be decoded. Otherwise the message must be dropped.
     static func configurationsAreReadable(_ entries: ArraySlice<Entry>) -> Bool {
         for entry in entries where entry.kind == .configuration {
+            // The message is dropped whatever its fault is.
             do { _ = try Configuration.decode(entry.payload) } catch { return false }
         }
         return true

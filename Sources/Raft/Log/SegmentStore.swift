@@ -154,6 +154,7 @@ final class SegmentStore: Sendable {
     private func diskFull(_ error: DiskError, file: String, bytes: UInt64) -> LogError {
         guard error.isOutOfSpace else { return .disk(error) }
         var free: UInt64?
+        // The message is useful without the figure.
         do throws(DiskError) { free = try disk.freeBytes() } catch { free = nil }
         return .diskFull(file: "\(disk.path)/\(file)", neededBytes: bytes, freeBytes: free)
     }

@@ -136,6 +136,7 @@ extension WriteAheadLog {
     private func outOfSpace(_ error: DiskError, segment: LogSegment) -> LogError {
         guard error.isOutOfSpace else { return .disk(error) }
         var free: UInt64?
+        // The message is useful without the figure.
         do throws(DiskError) { free = try disk.freeBytes() } catch { free = nil }
         return .diskFull(
             file: "\(disk.path)/\(segment.fileName)", neededBytes: UInt64(options.segmentBytes), freeBytes: free)

@@ -184,9 +184,9 @@ final class LogWriter: @unchecked Sendable {
 
     private var sparesReady: Bool { !wal.needsSpare && !spareUnderWay }
 
-    /// Returns the free space, or nil if the query fails. In that case only the success of allocations shows whether
-    /// space is low.
+    /// Returns the free space, or nil if the query fails.
     private func freeBytes() -> UInt64? {
+        // Without the figure, the success of allocations still shows whether space is low.
         do throws(DiskError) { return try wal.freeBytes() } catch { return nil }
     }
 

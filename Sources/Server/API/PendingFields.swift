@@ -73,6 +73,7 @@ enum PendingFields {
         case "update":
             guard let id = memoryID ?? payload["id"]?.stringValue, Validation.id(id) == nil else { return nil }
             var input: UpdateInput
+            // An invalid payload has no command, whatever its fault is.
             do { input = try MemoryRoutes.updateInput(BodyFields(payload)) } catch { return nil }
             input.clearsExpiry = payload["expires_at"]?.isNull == true
             return input.importedCommand(id: id, at: at).map { .update($0) }

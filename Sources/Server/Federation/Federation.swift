@@ -1,6 +1,7 @@
 import Logging
 import MnemeHTTPClient
 import NIOCore
+import Retry
 import Service
 import StateMachine
 import TLS

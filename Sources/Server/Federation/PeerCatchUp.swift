@@ -1,5 +1,6 @@
 import Logging
 import Operations
+import Retry
 import Service
 import StateMachine
 

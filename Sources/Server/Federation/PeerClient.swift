@@ -102,6 +102,7 @@ package final class PeerClient: Sendable {
 extension HTTPResponse {
     /// The parsed body, or nil if it is not JSON.
     var json: JSONValue? {
+        // A proxy may respond with a page, so callers must handle its absence.
         do throws(JSONError) { return try JSONValue.parse(bodyBytes) } catch { return nil }
     }
 }

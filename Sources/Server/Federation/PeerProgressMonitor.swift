@@ -81,6 +81,7 @@ final class PeerProgressMonitor: Sendable {
         }
         defer { timer.cancel() }
         return await withTaskCancellationHandler {
+            // A wait that fails counts as one that timed out.
             do { return try await promise.futureResult.get() } catch { return nil }
         } onCancel: {
             cancelWaiter(key)

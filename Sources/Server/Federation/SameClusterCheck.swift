@@ -1,5 +1,6 @@
 import JSON
 import MnemeHTTPClient
+import Retry
 import Service
 import StateMachine
 import Synchronization
@@ -46,7 +47,7 @@ final class SameClusterCheck: Sendable {
         for _ in 0..<50 {
             let recent = service.recentDigests()
             if let last = recent.last, last.index >= index { return recent.first { $0.index == index } }
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { return nil }
+            guard await Task.pause(for: .milliseconds(10)) else { return nil }
         }
         return nil
     }
@@ -57,6 +58,7 @@ final class SameClusterCheck: Sendable {
             PeerRequest(method: "GET", target: "/cluster/v1/digests", timeoutMilliseconds: 2_000))
         guard response.status == 200 else { return false }
         let document: JSONValue
+        // A node of this cluster would respond with JSON.
         do throws(JSONError) { document = try JSONValue.parse(response.bodyBytes) } catch { return false }
         let digest = hexadecimal(own.digest)
         return document["recent"]?.arrayValue?.contains { entry in

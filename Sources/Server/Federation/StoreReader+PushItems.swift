@@ -108,6 +108,7 @@ extension StoreReader {
             return [try self.item(archived, change)]
         }
         let value: JSONValue
+        // An item that is not JSON names no rows.
         do throws(JSONError) { value = try JSONValue.parse(item.json) } catch { return [] }
         var found: [PushItem] = []
         for field in ["source_id", "target_id", "standard_id"] {

@@ -9,6 +9,7 @@ import Operations
 import Raft
 import RaftAdapter
 import RaftTCP
+import Retry
 import StateMachine
 import TLS
 import WebConsole
@@ -316,7 +317,7 @@ enum BackgroundTasks {
             continuation.yield(true)
         }
         let alarm = Task {
-            do { try await Task.sleep(for: grace) } catch { return }
+            guard await Task.pause(for: grace) else { return }
             continuation.yield(false)
         }
         defer { alarm.cancel() }

@@ -1,4 +1,5 @@
 import Logging
+import Retry
 
 /// The operations on the store, shared by all interfaces. Each takes a typed request and a `Caller`, and returns a
 /// typed result.
@@ -166,6 +167,7 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, isBrief: Bool = false, _ body: @escaping Read<Value>
     ) async -> Value? {
         guard !service.isApplyHung() else { return nil }
+        // The caller can respond without the value.
         do { return try await read(name, caller, isBrief: isBrief, body).value } catch { return nil }
     }
 
@@ -266,7 +268,7 @@ public final class MemoryOperations: Sendable {
         guard !service.hasBaseline() else { return }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000) / 2)
         while !service.hasBaseline(), ContinuousClock.now < deadline {
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+            guard await Task.pause(for: .milliseconds(10)) else { return }
         }
     }
 

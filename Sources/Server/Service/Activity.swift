@@ -1,3 +1,4 @@
+import Retry
 import Synchronization
 
 /// Wakes background jobs when something has happened that may give them work.

@@ -8,10 +8,3 @@ extension MemoryService {
         _ = try await submit(CommandEnvelope(timeNanoseconds: now, command: command), timeoutMilliseconds: 10_000)
     }
 }
-
-extension Task where Success == Never, Failure == Never {
-    /// Sleeps for the duration, or until the task is cancelled.
-    package static func pause(for duration: Duration) async {
-        do { try await Task.sleep(for: duration) } catch { return }
-    }
-}

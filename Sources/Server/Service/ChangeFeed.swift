@@ -1,3 +1,4 @@
+import Retry
 import StateMachine
 import Synchronization
 
@@ -169,14 +170,14 @@ public final class ChangeFeed: Sendable {
     private func run(_ changes: AsyncStream<Void>) async {
         await withDiscardingTaskGroup { group in
             group.addTask {
-                while await Self.pause(Self.dueCheckPause) {
+                while await Task.pause(for: Self.dueCheckPause) {
                     self.wake { $0.entries.values.filter { $0.isDue?() == true }.map(\.wake) }
                 }
             }
-            group.addTask { while await Self.pause(Self.quorumCheckPause) { await self.checkQuorum() } }
+            group.addTask { while await Task.pause(for: Self.quorumCheckPause) { await self.checkQuorum() } }
             for await _ in changes {
                 do throws(ServiceError) { while try await !scan(), !Task.isCancelled {} } catch { endWatches(error) }
-                guard await Self.pause(Self.scanPause) else { return }
+                guard await Task.pause(for: Self.scanPause) else { return }
             }
         }
     }
@@ -222,11 +223,5 @@ public final class ChangeFeed: Sendable {
     /// state may already belong to its successor.
     private func wake(_ body: (inout State) -> [Wake]) {
         for wake in state.withLock({ Task.isCancelled ? [] : body(&$0) }) { wake.yield() }
-    }
-
-    /// - Returns: False if the task was cancelled.
-    private static func pause(_ duration: Duration) async -> Bool {
-        do { try await Task.sleep(for: duration) } catch { return false }
-        return true
     }
 }

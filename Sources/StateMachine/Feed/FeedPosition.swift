@@ -70,6 +70,7 @@ extension FeedPosition {
         let body = Array(bytes.dropLast(Self.checksumBytes))
         guard SHA256Digest.of(body).prefix(Self.checksumBytes) == bytes.suffix(Self.checksumBytes) else { return nil }
         var reader = ByteReader(body)
+        // The caller reports an invalid position.
         do { try self.init(from: &reader) } catch { return nil }
     }
 

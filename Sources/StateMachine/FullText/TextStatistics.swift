@@ -8,7 +8,7 @@ import Synchronization
 /// do not reach asks the full-text index. Writes pay nothing until the first read.
 final class TextStatistics: Sendable {
     private struct State {
-        /// The numbers are those at the upper bound, and `recent` has every edit after the lower bound.
+        /// The word counts are valid at the last log index of this range. `recent` has every edit after its first.
         var indexes: ClosedRange<UInt64>
         var recent: [TextEdits] = []
         var recentBytes = 0

@@ -17,9 +17,10 @@ final class DatabaseGrowth: Sendable {
     /// The size of the free pages, which the database fills before it grows. Thread-safe.
     var unusedBytes: Int64 { target.withLock { $0?.unusedBytes ?? 0 } }
 
-    /// The size of the WAL file, or 0 if a snapshot has just replaced it. Thread-safe.
+    /// The size of the WAL file, or 0 if it is missing. Thread-safe.
     var walBytes: Int64 {
         guard let path = target.withLock({ $0?.path }) else { return 0 }
+        // A snapshot may have just replaced the file.
         do { return Int64(clamping: try files.size(path + "-wal")) } catch { return 0 }
     }
 

@@ -64,6 +64,7 @@ public struct JSONWebKey: Hashable, Sendable {
         var encoded = signature
         switch algorithm {
         case .rsa: break
+        // A key or signature that is malformed verifies nothing.
         case .eddsa: do { return try Ed25519.isValid(signature, of: message, by: bytes) } catch { return false }
         case .ecdsa:
             guard signature.count == 2 * Self.coordinateBytes else { return false }

@@ -68,6 +68,7 @@ public struct JSONWebToken: Sendable {
 
     private static func object(_ part: ArraySlice<UInt8>) -> JSONObject? {
         guard let bytes = Base64URL.decode(part) else { return nil }
+        // The caller treats the text as not being a token.
         do { return try JSONValue.parse(bytes).objectValue } catch { return nil }
     }
 }

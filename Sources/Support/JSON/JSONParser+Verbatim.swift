@@ -23,6 +23,7 @@ extension JSONValue {
         var text = text
         return text.withUTF8 { buffer in
             var parser = JSONParser(buffer: buffer, depthMax: 0)
+            // Only validity is asked for.
             do { _ = try parser.sourceText() } catch { return false }
             return buffer[parser.offset...].allSatisfy { [0x20, 0x09, 0x0a, 0x0d].contains($0) }
         }

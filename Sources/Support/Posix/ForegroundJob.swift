@@ -41,6 +41,7 @@ public final class ForegroundJob: Sendable {
             // WNOWAIT leaves the zombie, so that the id of the group is not reused before `finish`.
             if waitid(P_PID, id_t(group), &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_signo != 0 { return true }
             if let deadline, .now >= deadline { return false }
+            // The sleep fails only if the task is cancelled.
             do { try await Task.sleep(for: Self.pollInterval) } catch { return false }
         }
     }

@@ -76,6 +76,7 @@ public struct BackupRetention {
         while true {
             let count = read(descriptor, &chunk, chunk.count)
             guard count > 0 else { return nil }
+            // A file that is not recognized as a backup is left alone.
             do { _ = try decoder.consume(chunk[..<count]) } catch { return nil }
             guard let manifest = decoder.manifest else { continue }
             let expectedBytes = decoder.totalBytes

@@ -1,6 +1,7 @@
 import Client
 import ClusterTools
 import Posix
+import Retry
 import TLS
 
 /// Implements `mneme sync-daemon`, which keeps a cluster and v0.6.3 nodes in sync through the public HTTP API of both.
@@ -98,7 +99,7 @@ public struct SyncDaemon: Sendable {
                 if !Task.isCancelled, lastError != error.description { log("\(peer): \(error)") }
                 lastError = error.description
             }
-            do { try await Task.sleep(for: options.interval) } catch { break }
+            guard await Task.pause(for: options.interval) else { break }
         }
     }
 

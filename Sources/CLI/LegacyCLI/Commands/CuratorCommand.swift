@@ -4,6 +4,7 @@ import JSON
 import MCP
 import MCPRelay
 import Posix
+import Retry
 
 /// The `curator` command: has a language model tag and merge memories, once or periodically, or rolls back those
 /// changes.
@@ -57,7 +58,7 @@ enum CuratorCommand {
                         Console.error(block: "curator: the cycle failed and will be retried: \(error)")
                     }
                 }
-                do { try await Task.sleep(for: interval) } catch { return }
+                guard await Task.pause(for: interval) else { return }
             }
         }
     }

@@ -146,6 +146,7 @@ package final class Database {
         other?.silenceMilliseconds = 500
         for _ in 0..<Self.sharingTestCount {
             guard try currentBackend() == backend else { return true }
+            // The test goes on with the first connection alone.
             do { if try other?.currentBackend() == backend { return true } } catch { other = nil }
         }
         return false

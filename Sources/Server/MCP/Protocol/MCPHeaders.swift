@@ -34,6 +34,7 @@ public enum MCPHeaders {
         var headers = APIHeaders([APIHeaders.Field]())
         guard Data(body).range(of: Data("traceparent".utf8)) != nil else { return headers }
         let meta: JSONValue?
+        // The handler of the message reports that it is invalid.
         do { meta = try RPCMessage(parsing: body).parameters["_meta"] } catch { return headers }
         for name in ["traceparent", "tracestate"] { headers[name] = meta?[name]?.stringValue }
         return headers

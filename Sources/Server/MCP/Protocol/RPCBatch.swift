@@ -8,6 +8,7 @@ public struct RPCBatch: Sendable {
 
     /// Returns nil unless `bytes` is an array of an acceptable length.
     public init?(parsing bytes: [UInt8]) {
+        // The caller then parses it as a single message, and reports the error.
         do { members = try JSONValue.parse(bytes).arrayValue ?? [] } catch { return nil }
         guard (1...Self.messagesMax).contains(members.count) else { return nil }
     }

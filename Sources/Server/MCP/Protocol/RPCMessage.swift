@@ -92,6 +92,7 @@ public struct RPCMessage: Sendable {
         for index in bytes.indices.dropFirst() where bytes[index] == UInt8(ascii: "u") {
             if bytes[index - 1] == UInt8(ascii: "\\") { plain[index] = UInt8(ascii: "n") }
         }
+        // The error that is being answered already says why the message is invalid.
         do { return plain == bytes ? nil : try JSONValue.parse(plain)["id"] } catch { return nil }
     }
 

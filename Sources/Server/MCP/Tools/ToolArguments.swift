@@ -107,6 +107,7 @@ extension JSONValue {
     /// The value that a string holds as JSON text, or else the value itself.
     var decoded: JSONValue {
         guard let text = stringValue else { return self }
+        // Most strings are not meant as JSON.
         do { return try JSONValue.parse(text) } catch { return self }
     }
 

@@ -3,6 +3,7 @@ import Dispatch
 import Logging
 import Operations
 import Raft
+import Retry
 import Synchronization
 import Version
 
@@ -112,7 +113,7 @@ final class NodeBackups: BackupSource {
     private func waitForClusterIdentity() async throws(StoreError) {
         let deadline = ContinuousClock.now + Self.identityWait
         while try Self.configuration(of: store.applied()).identity == 0, ContinuousClock.now < deadline {
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+            guard await Task.pause(for: .milliseconds(10)) else { return }
         }
     }
 

@@ -33,11 +33,13 @@ extension AuthOptions {
     }
 
     private static func normalized(_ address: String) -> String? {
+        // It fails for a host name.
         do { return try SocketAddress(ipAddress: address, port: 0).ipAddress } catch { return nil }
     }
 
-    /// Returns the addresses of the network interfaces. If they cannot be listed, only loopback counts as local.
+    /// Returns the addresses of the network interfaces.
     private static func deviceAddresses() -> [String] {
+        // If they cannot be listed, only loopback counts as local.
         do { return try System.enumerateDevices().compactMap { $0.address?.ipAddress } } catch { return [] }
     }
 }

@@ -2,6 +2,7 @@ import NIOPosix
 import Raft
 import RaftAdapter
 import RaftTCP
+import Retry
 import Service
 import StateMachine
 import Synchronization
@@ -368,6 +369,6 @@ final class ReplicatedMemoryService: MemoryService {
 
     /// Sleeps before a retry. Cancellation only shortens the sleep, because the callers check their own deadline.
     private func pause() async {
-        do { try await Task.sleep(nanoseconds: Self.retryNanoseconds) } catch { return }
+        guard await Task.pause(for: .nanoseconds(Self.retryNanoseconds)) else { return }
     }
 }

@@ -1,6 +1,7 @@
 import Dispatch
 import Logging
 import Raft
+import Retry
 import Service
 import StateMachine
 import Synchronization
@@ -120,7 +121,7 @@ final class TouchQueue: Sendable {
     func drain() async {
         update { $0.isUrgent = true }
         for _ in 0..<200 where state.withLock({ $0.commandsInFlight > 0 }) {
-            do { try await Task.sleep(for: .milliseconds(5)) } catch { return }
+            guard await Task.pause(for: .milliseconds(5)) else { return }
         }
     }
 

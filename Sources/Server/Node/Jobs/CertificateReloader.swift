@@ -4,6 +4,7 @@ import HTTPServer
 import Logging
 import Raft
 import RaftTCP
+import Retry
 import Service
 import Synchronization
 import TLS
@@ -88,7 +89,7 @@ final class CertificateReloader: Sendable {
             let problems = problems
             for problem in problems where !logged.contains(problem) { logger.warning("\(problem)") }
             logged = problems
-            do { try await Task.sleep(for: Self.pause) } catch { return }
+            guard await Task.pause(for: Self.pause) else { return }
         }
     }
 

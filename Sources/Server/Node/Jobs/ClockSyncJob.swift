@@ -1,6 +1,7 @@
 import Logging
 import Operations
 import Raft
+import Retry
 import Service
 import StateMachine
 import Synchronization
@@ -107,7 +108,7 @@ final class ClockSyncJob: ClockSynchronization {
     private func compareWhenDue() async {
         for ticks in 0... {
             if ticks.isMultiple(of: Self.ticksPerSave), let probation { save(probation) }
-            do { try await Task.sleep(for: Self.tick) } catch { return }
+            guard await Task.pause(for: Self.tick) else { return }
             if clock.isComparisonDue { _ = await compare() }
         }
     }
@@ -146,7 +147,7 @@ final class ClockSyncJob: ClockSynchronization {
         if voters == [nodeID], probation != nil { return nil }
         let deadline = ContinuousClock.now + Self.responseTimeout
         while clock.awaitsAgreement, ContinuousClock.now < deadline {
-            do { try await Task.sleep(for: .milliseconds(5)) } catch { break }
+            guard await Task.pause(for: .milliseconds(5)) else { break }
         }
         return nil
     }

@@ -5,6 +5,7 @@ import MnemeHTTPClient
 import NIOCore
 import Operations
 import Raft
+import Retry
 import Webhooks
 
 /// Starts a round of gossip each second and saves the table.
@@ -25,7 +26,7 @@ struct GossipJob: Sendable {
                     group.addTask { await driver.round(on: operations) }
                     if let records = driver.takeUnsavedRecords() { save(records) }
                 }
-                do { try await Task.sleep(for: Self.interval) } catch { return }
+                guard await Task.pause(for: Self.interval) else { return }
             }
         }
     }

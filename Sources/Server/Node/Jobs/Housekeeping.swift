@@ -1,5 +1,6 @@
 import Logging
 import Raft
+import Retry
 import Service
 import StateMachine
 
@@ -38,7 +39,7 @@ struct Housekeeping: Sendable {
         var isFirstPass = true
         var hasWarned = false
         while true {
-            do { try await Task.sleep(for: .seconds(pause)) } catch { return }
+            guard await Task.pause(for: .seconds(pause)) else { return }
             guard service.hasBaseline() else { continue }
             guard isTimeAgreed else {
                 if isLeader(), !hasWarned {

@@ -1,5 +1,6 @@
 import Logging
 import Raft
+import Retry
 import Service
 import StateMachine
 
@@ -40,7 +41,7 @@ struct RowMigrator: Sendable {
             _ = try await service.submit(
                 CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: .migrateRows(command)),
                 timeoutMilliseconds: 10_000)
-            do { try await Task.sleep(for: ContinuousClock.now - begin) } catch { return }
+            guard await Task.pause(for: ContinuousClock.now - begin) else { return }
         }
     }
 }

@@ -1,6 +1,7 @@
 import Dispatch
 import Logging
 import Raft
+import Retry
 import Service
 import StateMachine
 import Synchronization
@@ -97,7 +98,7 @@ final class ScrubJob: Sendable {
             previous = stage
             report = await update(report, finished: stage == .done ? erasure : report.finished, stage)
             if stage == .done { return }
-            do { try await Task.sleep(for: Self.pause(after: stage)) } catch { return }
+            guard await Task.pause(for: Self.pause(after: stage)) else { return }
         }
     }
 

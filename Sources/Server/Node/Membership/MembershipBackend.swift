@@ -1,4 +1,5 @@
 import Raft
+import Retry
 import StateMachine
 
 /// The node operations that `MembershipService` needs, as a protocol so that the service can be tested without a node.
@@ -68,7 +69,7 @@ struct NodeMembershipBackend: MembershipBackend {
     func nowMilliseconds() -> UInt64 { clock.monotonicNanoseconds() / 1_000_000 }
 
     func pause() async {
-        do { try await Task.sleep(nanoseconds: Self.pauseNanoseconds) } catch { return }
+        guard await Task.pause(for: .nanoseconds(Self.pauseNanoseconds)) else { return }
     }
 
     private static func nanoseconds(_ milliseconds: Int) -> UInt64 { UInt64(max(0, milliseconds)) * 1_000_000 }

@@ -1,6 +1,7 @@
 import Embedding
 import Logging
 import Operations
+import Retry
 import Service
 import StateMachine
 import Synchronization
@@ -103,7 +104,7 @@ final class NodeModels: Sendable {
         guard let deadline = state.withLock({ $0.loadingDeadline }) else { return }
         while ContinuousClock.now < deadline, activeModel(in: store) == nil {
             jobs.signal()
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+            guard await Task.pause(for: .milliseconds(10)) else { return }
         }
     }
 

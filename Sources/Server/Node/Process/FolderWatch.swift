@@ -1,5 +1,6 @@
 import Dispatch
 import Glibc
+import Retry
 import Service
 
 /// Reports that the files in some folders may have changed. The folders need not exist yet.

@@ -79,6 +79,7 @@ extension MemoryOperations {
             return true
         }
         var found = hashes.compactMap { ring.permit(.secret, hash: $0) }
+        // The authentication of the request itself reports why a token is invalid.
         do { if found.isEmpty, try tokenPermit(credentials, in: ring) != nil { return true } } catch { return false }
         if found.isEmpty, !credentials.hasMnemeSecret, let permit = credentials.certificatePermit(in: ring) {
             found = [permit]

@@ -278,7 +278,7 @@ public final class ExternalEmbedder: Sendable {
         for await _ in failures.stream {
             while !servesQueries {
                 if state.withLock({ .now >= $0.nextCheck }) { await check(within: options.backlogTime / 2) }
-                do { try await Task.sleep(for: .milliseconds(100)) } catch { return }
+                guard await Task.pause(for: .milliseconds(100)) else { return }
             }
         }
     }

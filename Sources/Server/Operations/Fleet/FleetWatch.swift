@@ -4,6 +4,8 @@
 // A stream stops at the `Handover` of a watched subtree. It goes on only when every other stream has reached its end or
 // a handover that is not earlier. The changes of a namespace therefore keep their order across any number of moves.
 
+import Retry
+
 /// The next changes in one shard's stream.
 struct ChangesCall: ShardCall {
     enum Start: Codable {
@@ -226,7 +228,7 @@ extension MemoryOperations {
             }.value
             if let number = found.number { return WatchPosition(cluster: cluster, number: number) }
             if found.epoch >= move { throw .positionTooOld }
-            do { try await Task.sleep(for: .milliseconds(50)) } catch { break }
+            guard await Task.pause(for: .milliseconds(50)) else { break }
         } while ContinuousClock.now < deadline
         throw OperationError(.moving)
     }

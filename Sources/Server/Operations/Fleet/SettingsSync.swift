@@ -3,6 +3,7 @@
 // Shards always pull. Each leader keeps a long poll open, and after a change that a caller waits for, the root also asks
 // every shard to pull at once. A shard needs the root for nothing else.
 
+import Retry
 import Synchronization
 
 /// The last time at which the root confirmed that this node has all settings.
@@ -132,7 +133,7 @@ extension MemoryOperations {
             } catch {
                 options.logger.debug("this shard goes on with its last settings: \(error)")
             }
-            do { try await Task.sleep(until: next) } catch { return }
+            guard await Task.pause(for: next - .now) else { return }
         }
     }
 

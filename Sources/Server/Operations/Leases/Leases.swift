@@ -1,5 +1,7 @@
 // Acquiring, renewing, releasing and listing leases.
 
+import Retry
+
 /// A lease that is held or awaited.
 public struct LeaseStatus: Sendable, Codable {
     public var name: String
@@ -181,7 +183,7 @@ extension MemoryOperations {
                 else { break }
                 if place.version != version { (version, renewal) = (place.version, .now + Self.placeRenewalInterval) }
             }
-            do { try await Task.sleep(for: Self.placePollInterval) } catch { break }
+            guard await Task.pause(for: Self.placePollInterval) else { break }
             if caller.client?.hasLeft == true || caller.client?.isEnding == true { break }
         }
         if caller.client?.isEnding == true {

@@ -1,5 +1,6 @@
 // Erasing memories and records from all nodes, and following the progress of an erasure.
 
+import Retry
 import TextFormats
 
 /// An erasure, and how far each current member has come in removing the text from its files.
@@ -170,7 +171,7 @@ extension MemoryOperations {
         while true {
             let found = try await progress(of: UInt64(index), seeksMissedCopies: isConfined, caller.detached)
             guard !found.value.isComplete, ContinuousClock.now < deadline else { return found }
-            do { try await Task.sleep(for: .milliseconds(50)) } catch { return found }
+            guard await Task.pause(for: .milliseconds(50)) else { return found }
         }
     }
 

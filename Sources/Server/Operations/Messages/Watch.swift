@@ -1,5 +1,7 @@
 // Following the change stream: waiting for changes, and reading those that the caller may see.
 
+import Retry
+
 /// One caller's registration with the node's `ChangeFeed`.
 public struct ChangeListener: Sendable {
     fileprivate let operations: MemoryOperations
@@ -223,7 +225,7 @@ extension MemoryOperations {
     func waitForWatchedCluster(_ caller: Caller) async throws(OperationError) -> UInt64 {
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000))
         while watchedCluster == nil, ContinuousClock.now < deadline {
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { break }
+            guard await Task.pause(for: .milliseconds(10)) else { break }
         }
         if let watchedCluster { return watchedCluster }
         let reason = """

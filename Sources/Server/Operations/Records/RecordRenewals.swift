@@ -1,4 +1,5 @@
 import Logging
+import Retry
 import Synchronization
 
 /// Proposes the renewals that reads ask for, in batches and without delaying those reads.
@@ -60,7 +61,7 @@ final class RecordRenewals: Sendable {
                 return
             } catch {
                 guard attempt == Self.attemptsMax else {
-                    do { try await Task.sleep(for: Self.retryPause) } catch { return }
+                    guard await Task.pause(for: Self.retryPause) else { return }
                     continue
                 }
                 options.logger.warning("\(versions.count) records keep their expiry, as their renewal failed: \(error)")

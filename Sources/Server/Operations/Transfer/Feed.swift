@@ -1,5 +1,7 @@
 // The feed, from which another program keeps a copy of the store, and what that program needs to search its copy.
 
+import Retry
+
 /// A query in the form in which the feed delivers memories.
 public struct FeedSearchTerms: Sendable {
     public var words: [String]
@@ -34,7 +36,7 @@ extension MemoryOperations {
         while ContinuousClock.now < deadline, caller.client?.isEnding != true,
             try await barrier(.stale(ageMillisecondsMax: nil), caller).appliedIndex <= page.value.position.index
         {
-            do { try await Task.sleep(for: Self.feedPollPause) } catch { return page }
+            guard await Task.pause(for: Self.feedPollPause) else { return page }
         }
         return try await readFeed(requested, caller)
     }

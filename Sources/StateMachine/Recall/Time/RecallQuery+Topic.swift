@@ -1,7 +1,7 @@
 // Recognizes questions that are answered by the dates of memories, and not by their texts.
 
 extension RecallQuery {
-    /// Words that ask what went on, without saying in which matter.
+    /// General words such as "worked", which name no topic.
     private static let activityWords: Set<String> = [
         "work", "worked", "working", "done", "happen", "happened", "change", "changed", "changes", "decide", "decided",
         "decisions", "discuss", "discussed", "talk", "talked", "learn", "learned", "note", "noted", "notes", "memories",

@@ -12,6 +12,7 @@ enum ProviderDiscovery {
     /// Parses a URL that can be written into a request line or a quoted header parameter as it is.
     static func url(_ text: String) -> HTTPURL? {
         guard isQuotable(text) else { return nil }
+        // The caller names the field that is invalid.
         do { return try HTTPURL(parsing: text) } catch { return nil }
     }
 

@@ -15,6 +15,7 @@ extension IdentityProvider {
     /// The signing keys that are part of the settings, or nil if they are fetched.
     public var storedKeys: [JSONWebKey]? {
         guard let keySet else { return nil }
+        // Without keys, every token of this provider is refused.
         do { return JSONWebKey.keys(in: try JSONValue.parse(keySet)) ?? [] } catch { return [] }
     }
 

@@ -51,6 +51,7 @@ extension MemoryOperations {
         } else if try requireFleet().shard(named: plan.source)?.isVacant == true {
             try await revoke(plan, because: "both of its shards were replaced")
         } else {
+            // The move stays listed as waiting, and is settled again later.
             do { try await settleWithoutTarget(plan) } catch { return .awaitsSource(plan) }
         }
         return .ended

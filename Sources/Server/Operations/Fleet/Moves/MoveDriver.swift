@@ -1,4 +1,5 @@
 import Logging
+import Retry
 
 /// Carries a fleet's moves forward. The leader of every shard runs one.
 ///
@@ -66,7 +67,7 @@ public struct MoveDriver: Sendable {
                     (lastFailure, pause) = (text, .milliseconds(200))
                 }
             }
-            do { try await Task.sleep(for: pause) } catch { return }
+            guard await Task.pause(for: pause) else { return }
         }
     }
 
