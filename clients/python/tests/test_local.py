@@ -87,6 +87,13 @@ def test_the_first_example_and_that_of_the_readme(directory: Path) -> None:
     assert output("-c", program) == "We deploy on Tuesdays\n"
 
 
+def test_the_example_of_a_team_prints_what_the_readme_shows() -> None:
+    output = subprocess.check_output([sys.executable, "-B", "-u", ROOT / "examples/team/agents.py"], text=True)
+    plain, rest = output.split("\n", 1)
+    assert int(re.findall(r"^Plain updates: (\d+) of 60", plain)[0]) < 60
+    assert rest == re.findall(r"Plain updates: .*?\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[0]
+
+
 def test_a_write_after_the_directory_was_removed_reaches_the_new_store(directory: Path) -> None:
     client = mnemedb.open(directory)
     client.remember("old")
