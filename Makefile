@@ -34,8 +34,8 @@ ARM64_PACKAGES := qemu-user $(if $(filter aarch64,$(shell uname -m)),,libc6-dev-
 # The files of a language that `make lint` checks.
 checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found no $(1) files))
 # Python that imports packages of the virtual environment, and Python tests without type annotations.
-WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/%
-UNTYPED := Tests/Integration/Runners/%
+WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
+UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/%
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
@@ -53,7 +53,7 @@ MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 # Faults between federated stores, and faults in the cluster's own nodes.
 MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
 
-MAIN_TARGETS := demo test check-all lint format build chaos sim bench packages
+MAIN_TARGETS := demo example test check-all lint format build chaos sim bench packages
 
 help:
 	@for target in $(MAIN_TARGETS); do printf '  make %-10s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" Makefile)"; done
@@ -66,6 +66,10 @@ help-all:
 
 demo: debug ## start three nodes, write through each, kill the leader and verify that no write was lost
 	@$(DEBUG) demo $(ARGUMENTS)
+
+example: debug ## let three agents share a memory, with plain writes, conditional writes and a lease
+	@scripts/python-environment client
+	@MNEME_EXECUTABLE=$(DEBUG) .build/python-client/bin/python -B -u examples/team/agents.py
 
 test: setup ## run the tests for every commit; TEST_ARGUMENTS='--filter RaftCoreTests' selects any others
 	@scripts/packages debian $(TEST_PACKAGES)
@@ -382,6 +386,14 @@ npm-package: ## pack the TypeScript client as dist/mnemedb-VERSION.tgz
 	@scripts/packages debian node-typescript $$(command -v npm > /dev/null || echo npm)
 	@mkdir -p dist
 	cd clients/typescript && npm pack --offline --no-update-notifier --loglevel warn --pack-destination ../../dist
+
+site: ## build the manual as a site with search, in .build/site and as an archive in dist/
+	@scripts/packages debian python3 python3-venv
+	@scripts/site/build
+
+try-site: site ## open the site's files in Chromium, and check its search and its layout
+	@scripts/packages debian chromium
+	@Tests/Integration/Console/run ../Manual/browse_site.py
 
 try-wheel: wheel ## install each wheel, and the last commit with git, and run the README's Python example
 	@scripts/packages debian git

@@ -99,6 +99,9 @@ STEPS = [
     campaign("mcp-clients"),
     Step("javascript", "MNEME_EXECUTABLE=.build/release/mneme scripts/test-typescript runtimes", requires=CONTAINERS),
     Step("agent-clients", "Tests/Integration/AgentClients/run", Load.EXCLUSIVE, requires=AGENT_CLIENTS),
+    Step(
+        "first-steps", "scripts/python-environment && unshare --net --pid --fork --mount-proc "
+        "python3 -B Tests/Integration/Manual/first_steps.py", Load.EXCLUSIVE, requires=NAMESPACES),
     campaign("try-sign-in", requires=DEBIAN),
     Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),
     Step(
@@ -121,8 +124,9 @@ STEPS = [
          Load.EXCLUSIVE),
     Step("swift-tests", "scripts/test --tier release --only swift --skip-build", Load.EXCLUSIVE, ("build-tests",)),
     campaign("console", load=Load.EXCLUSIVE),
-    # It writes to dist/, as try-packages does.
+    # These two write to dist/, as try-packages does.
     campaign("try-wheel", load=Load.EXCLUSIVE),
+    campaign("try-site", load=Load.EXCLUSIVE, builds=()),
     campaign("try-regions", "--agents 1000", Load.EXCLUSIVE),
     campaign("try-external-model", load=Load.EXCLUSIVE, requires=MICROMAMBA),
     campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR),

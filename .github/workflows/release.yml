@@ -81,7 +81,7 @@ jobs:
           node-version: 20
       - run: git config --system --add safe.directory '*'
       - run: .ci/run
-      - run: make packages wheel npm-package try-wheel
+      - run: make packages wheel npm-package site try-wheel
       - name: Record the versions of the Swift packages
         run: cp Package.resolved dist/Package-${{ matrix.architecture }}.resolved
       - uses: actions/upload-artifact@v7

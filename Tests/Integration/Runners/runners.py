@@ -102,7 +102,7 @@ STEPS = [
         steps = {step.name for step in runpy.run_path(str(ROOT / "scripts/steps.py"))["STEPS"]}
         covered_otherwise = {
             "lint", "mesh", "test-python", "test-typescript", "test-models", "harness", "packages", "wheel",
-            "npm-package",
+            "npm-package", "site",
         }
         self.assertEqual(targets - steps, covered_otherwise)
 
