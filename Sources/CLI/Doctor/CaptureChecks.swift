@@ -71,8 +71,9 @@ struct CaptureChecks {
                 (paths.isEmpty ? "" : mine) + command("erase", ids))
         }
         if !others.isEmpty {
-            let advice = "run mneme doctor where the transcripts are, or copy what you need with mneme get, and then: "
-            let cause = " that were edited, or whose transcripts are not on this machine"
+            let advice =
+                "run mneme doctor where the transcripts are, or copy what you need from mneme history --json, and then: "
+            let cause = " that were edited or archived, or whose transcripts are not on this machine"
             findings.append(.warning(.capture, text(others.count) + cause, advice + command("erase", others)))
         }
         return findings
@@ -111,6 +112,7 @@ struct CaptureChecks {
     /// - Returns: Also a note if the deleted parts could not be read.
     private func clientText() async throws -> (ClientText, notes: [Finding]) {
         let client: StoreClient
+        var isPersonal = false
         switch store {
         case .nodes(let nodes, _): client = nodes
         case .personal(let directory):
@@ -118,11 +120,19 @@ struct CaptureChecks {
                 await PersonalNode.isServed(at: directory.endpoint)
             else { return (try ClientText(inStopped: directory.path + "/data/store"), []) }
             client = StoreClient(endpoints: store.endpoints, options: ClientOptions(apiKey: nil))
+            isPersonal = true
         }
         var found = try await ClientText(in: client)
-        do { try await found.addDeleted(from: client) } catch let refused as ErrorResponse where refused.status < 500 {
-            return (found, [.ok(.capture, "deleted conversations were not checked: \(refused)")])
+        var notes: [Finding] = []
+        // The whole audit log of a cluster would take too long to read.
+        let namespaces: [String?] = isPersonal ? [nil] : try await found.likelyNamespaces(in: client).sorted()
+        for namespace in namespaces {
+            do { try await found.addDeleted(in: namespace, from: client) } catch let refused as ErrorResponse
+                where refused.status < 500
+            {
+                notes = [.ok(.capture, "not all deleted conversations were checked: \(refused)")]
+            }
         }
-        return (found, [])
+        return (found, notes)
     }
 }

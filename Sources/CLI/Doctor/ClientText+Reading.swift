@@ -24,18 +24,16 @@ extension ClientText {
     }
 
     /// Needs permission to read the audit log, which alone has the ids of deleted memories.
-    mutating func addDeleted(from client: StoreClient) async throws {
+    mutating func addDeleted(in namespace: String?, from client: StoreClient) async throws {
         var ids = Set<String>()
-        for namespace in try await namespaces.union(Self.defaultNamespaces + Self.capturedNamespaces(client)) {
-            var before: String?
-            repeat {
-                let query = [("namespace", namespace), ("limit", "1000"), ("before", before)]
-                let page = try await client.get("/api/v2/audit", query)
-                let removals = page.rows("changes").filter { ["deleted", "expired"].contains($0.string("kind")) }
-                ids.formUnion(removals.map { $0.string("id") })
-                before = page["next"]?.stringValue
-            } while before != nil
-        }
+        var before: String?
+        repeat {
+            let query = [("namespace", namespace), ("limit", "1000"), ("before", before)]
+            let page = try await client.get("/api/v2/audit", query)
+            let removals = page.rows("changes").filter { ["deleted", "expired"].contains($0.string("kind")) }
+            ids.formUnion(removals.map { $0.string("id") })
+            before = page["next"]?.stringValue
+        } while before != nil
         for id in ids {
             do {
                 let path = "/api/v2/memories/\(QueryString.percentEncoded(id))/history"
@@ -48,9 +46,10 @@ extension ClientText {
         }
     }
 
-    /// Returns the namespaces that have a `CaptureLedger`, which outlasts their memories.
-    private static func capturedNamespaces(_ client: StoreClient) async throws -> [String] {
-        var names: [String] = []
+    /// Returns the namespaces of the parts so far, the default ones, and those with a `CaptureLedger`, which outlasts
+    /// their memories.
+    func likelyNamespaces(in client: StoreClient) async throws -> Set<String> {
+        var names = Self.defaultNamespaces
         var cursor: String?
         repeat {
             let query = JSONValue.present(["suffix": ["conversations"], "cursor": .optional(cursor)])
@@ -58,7 +57,7 @@ extension ClientText {
             names += page.rows("spaces").map { $0.rows("space").compactMap(\.stringValue).joined(separator: "/") }
             cursor = page["cursor"]?.stringValue
         } while cursor != nil
-        return names
+        return namespaces.union(names)
     }
 
     /// Reads the database itself, because a personal node is usually stopped, and `doctor` starts none.

@@ -15,7 +15,7 @@ package struct ClientText {
         package var erasable: [String] = []
         /// The memories that become erasable when the transcript is mined again.
         package var replaceable: [String] = []
-        /// The memories that someone has edited, and that `mine` therefore leaves alone.
+        /// The memories that someone has edited or archived, and that `mine` therefore leaves alone.
         package var edited: [String] = []
     }
 
@@ -24,6 +24,7 @@ package struct ClientText {
     /// The metadata field of a session's parts that those releases did not write.
     static let versionField = "mined_version"
     static let archiveReason = "replaced by a copy without the client's own text"
+    private static let deletedReason = "deleted"
     private static let requestPhrases = [
         " hook additional context: ", "\nYou have been invoked in ", "The following deferred tools ",
         "The following skills are ",
@@ -55,7 +56,9 @@ package struct ClientText {
     package var namespaces: Set<String> { Set(parts.keys) }
 
     /// Adds the last version of a memory that only the history still has.
-    package mutating func add(deleted memory: JSONValue) { add(memory.adding("archive_reason", "deleted")) }
+    package mutating func add(deleted memory: JSONValue) {
+        add(memory.adding("archive_reason", .string(Self.deletedReason)))
+    }
 
     /// Adds a live or an archived memory.
     package mutating func add(_ memory: JSONValue) {
@@ -84,9 +87,16 @@ package struct ClientText {
             let isShown = parts.contains { $0.stored.showsRequests || $0.archiveReason == Self.archiveReason }
             guard isKnown || isShown else { return nil }
             let live = parts.filter { $0.archiveReason == nil }.map(\.stored)
-            copies.erasable = parts.filter { $0.archiveReason != nil && $0.stored.mayHaveClientText }.map(\.stored.id)
             copies.replaceable = Self.replaceable(among: live, isKnown: isKnown).map(\.id)
             copies.edited = live.filter { $0.isEdited && $0.mayHaveClientText }.map(\.id)
+            for part in parts where part.stored.mayHaveClientText {
+                switch part.archiveReason {
+                case nil: break
+                case Self.archiveReason, Miner.outdatedReason, Self.deletedReason:
+                    copies.erasable.append(part.stored.id)
+                default: copies.edited.append(part.stored.id)
+                }
+            }
             return copies
         }
     }

@@ -97,7 +97,8 @@ final class MinedNamespace {
             keys =
                 conversations(after: session + "#" + Self.opening(of: first), from: source).keys.min().map { [$0] }
                 ?? []
-        } else if conversation.format == .codex, conversation.omitted[.otherBranch] != nil {
+        } else if conversation.format == .codex, conversation.omitted[.otherBranch] != nil || conversation.hasClientText
+        {
             keys = conversations(after: conversation.id + "#", from: source).keys.sorted()
         }
         for key in keys where seen[key] == nil {

@@ -22,10 +22,11 @@ extension Miner {
         var conversation = texts.contains { $0.contains("[credential]") } ? redacted : original
         if namespace.ledger != nil { conversation.addOutlines() }
         let lines = Set(texts.flatMap { $0.split(whereSeparator: \.isNewline) })
-        let held = namespace.ledger?.keys(in: unedited.map(\.id)) ?? []
+        // The keys that release 0.3.0 gave to the messages of different Codex files can be equal.
+        let held = original.format == .codex ? [] : namespace.ledger?.keys(in: unedited.map(\.id)) ?? []
         conversation.removedKeys = namespace.editedKeys(of: conversation)
             .union(namespace.ledger?.removedKeys(of: conversation.id, exceptIn: stored.map(\.id)) ?? [])
-        for piece in conversation.pieces where held.isDisjoint(with: piece.keys) {
+        for piece in conversation.pieces where !held.contains(piece.key) {
             if held.isEmpty, lines.isSuperset(of: piece.text.split(whereSeparator: \.isNewline)) { continue }
             conversation.removedKeys.insert(piece.key)
         }

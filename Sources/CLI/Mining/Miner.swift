@@ -136,6 +136,8 @@ package final class Miner {
         return id
     }
 
+    static let outdatedReason = "no longer in the imported conversation"
+
     /// - Returns: the conversation's memories afterwards.
     func write(
         _ parts: [Conversation.Part], from firstNumber: Int = 1, of conversation: Conversation, id: String,
@@ -186,7 +188,7 @@ package final class Miner {
         let rest = stored.filter { !used.contains($0.id) }
         summary.edited += (current + rest).count(where: \.isEdited)
         for memory in rest where !memory.isEdited {
-            try await archive(memory, because: "no longer in the imported conversation")
+            try await archive(memory, because: Self.outdatedReason)
             namespace.ledger?.set([], of: memory.id, in: id)
         }
         return current + rest.filter(\.isEdited)

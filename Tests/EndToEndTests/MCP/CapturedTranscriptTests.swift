@@ -101,7 +101,7 @@ struct CapturedTranscriptTests {
             #"""
             say user 'SessionStart hook additional context: swordfish'
             say assistant Noted
-            capture
+            mneme mine --min-messages 2 -n custom s.jsonl
             id=$(holder swordfish)
             mneme export | sed s/mined_version/other/ > all.json
             port=${MNEME_ENDPOINTS##*:}
@@ -137,6 +137,30 @@ struct CapturedTranscriptTests {
             lacks swordfish all.json
             grep 'One.*Noted' all.json
             mneme doctor --connection personal --port $port | lacks 'own text'
+            """#)
+    }
+
+    @Test func `doctor finds a summary in a file that an edit has replaced, and warns of archived turns`() async throws
+    {
+        try await shell(
+            #"""
+            turns() {
+              echo '{"type":"session_meta","payload":{"id":"s"}}'
+              printf '{"type":"response_item","payload":{"type":"message","role":"%s","content":"%s"}}\n' "$@"
+            }
+            turns user One assistant swordfish > s.jsonl
+            capture
+            mneme export | sed s/mined_version/other/ > all.json
+            port=${MNEME_ENDPOINTS##*:}
+            elsewhere
+            mneme import all.json
+            mkdir -p ~/.codex/sessions
+            rollout=~/.codex/sessions/rollout-2026-03-09T10-15-00-s
+            sed '3s/^{/{"metadata":{"compaction_output":true},/' s.jsonl > $rollout.jsonl
+            turns user Two assistant Noted > ${rollout}_edit.jsonl
+            mneme doctor --connection personal --port $port | grep 'mine --clean.*_edit'
+            mneme forget -n shop/conversations
+            mneme doctor --connection personal --port $port | grep 'copy what you need'
             """#)
     }
 }

@@ -44,6 +44,15 @@ struct CodexSession {
         file = File(continuationID: continuationID, end: end)
     }
 
+    /// Earlier releases read each file alone, so they stored no client text of a fork's origin with the fork.
+    mutating func endOtherSession() { session.hasClientText = false }
+
+    /// Takes over what another file has left out.
+    mutating func discard(_ other: CodexSession) {
+        for message in other.session.discarded { session.discard(message.text, by: message.label ?? "") }
+        if other.session.hasClientText { session.hasClientText = true }
+    }
+
     /// - Returns: false if the record is of an unknown kind.
     mutating func add(_ record: JSONValue) -> Bool {
         let payload = record["payload"] ?? .null

@@ -82,9 +82,28 @@ package struct Rollouts {
         }
         for (base, end) in bases.reversed() {
             do { try Self.read(base, until: end, into: &transcript) } catch { problems.append(error) }
+            if Name(base.name)?.session != Name(file.name)?.session { transcript.codex.endOtherSession() }
         }
+        // These have none of the session's turns, so one that cannot be read loses nothing.
+        try? readAbandoned(before: file, except: bases.map(\.file.name), into: &transcript)
         transcript.codex.beginFile(continuationID: Name(file.name)?.continuationID)
         return (transcript, problems)
+    }
+
+    /// Reads the earlier files of a session that an edit has replaced as a whole. An earlier release may have stored them.
+    private mutating func readAbandoned(
+        before file: ExportFile, except bases: [String], into transcript: inout Transcript
+    ) throws(ToolError) {
+        guard let name = Name(file.name), name.continuationID != nil else { return }
+        if let first = try find(name.session, near: file) { index([first]) }
+        for other in byID.values where !bases.contains(other.name) {
+            guard let earlier = Name(other.name), earlier.session == name.session, earlier.order < name.order else {
+                continue
+            }
+            var abandoned = Transcript()
+            try Self.read(other, until: 0, into: &abandoned)
+            transcript.codex.discard(abandoned.codex)
+        }
     }
 
     /// - Throws: the first damage before `end`, after reading the other records.
