@@ -63,5 +63,6 @@ import struct RaftCore.SplitMix64
         #expect(try test.apply(.touch(touching(Self.ids, at: 1))) == .touched(count: 8))
         let pages = Int(try database.files.size(database.path + "-wal") - before) / Schema.pageBytes
         #expect((1...3).contains(pages))
+        #expect(try database.integer("SELECT access_key('a', 5)") == 0x292C << 47 | 5, "stored keys must not change")
     }
 }

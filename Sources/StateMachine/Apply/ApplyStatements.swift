@@ -65,8 +65,8 @@ struct ApplyStatements {
             """)
         updateAccessed = try prepare("UPDATE memories SET access_count = ?2, last_accessed_at = ?3 WHERE row = ?1")
         if database.has(.accessesAreSeparate) {
-            putAccess = try prepare("INSERT OR REPLACE INTO accesses VALUES (?4, ?1, ?2, ?3)")
-            deleteAccess = try prepare("DELETE FROM accesses WHERE namespace = ?2 AND row = ?1")
+            putAccess = try prepare("INSERT OR REPLACE INTO accesses VALUES (access_key(?4, ?1), ?2, ?3)")
+            deleteAccess = try prepare("DELETE FROM accesses WHERE key = access_key(?2, ?1)")
         }
         updateTouched = try prepare(
             "UPDATE memories SET access_count = ?2, last_accessed_at = ?3, expires_at = ?4 WHERE row = ?1")

@@ -76,7 +76,8 @@ final class Database {
         try setCheckpointsOnClose(false)
         guard rowPredicate.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
             phraseCounter.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
-            FilterFunction.register(handle) == SQLITE_OK, ownership.register(handle) == SQLITE_OK
+            FilterFunction.register(handle) == SQLITE_OK, ownership.register(handle) == SQLITE_OK,
+            AccessCounts.register(handle) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")
         }
