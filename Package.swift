@@ -149,6 +149,13 @@ let server: [Target] = [
         ], path: "Sources/Server/Node"),
 ]
 
+// jemalloc stops on a kernel with larger pages than it was built for, and their size varies on other processors.
+#if arch(x86_64)
+let allocator: [LinkerSetting] = [.linkedLibrary("jemalloc", .when(configuration: .release))]
+#else
+let allocator: [LinkerSetting] = []
+#endif
+
 /// The executables `mneme` and `mneme-index`, and the code behind their commands.
 let commandLine: [Target] = [
     .target(
@@ -217,7 +224,7 @@ let commandLine: [Target] = [
             "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry", "Server",
             "StateMachine",
             "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser, logging,
-        ], path: "Sources/CLI/mneme", swiftSettings: mutants),
+        ], path: "Sources/CLI/mneme", swiftSettings: mutants, linkerSettings: allocator),
     .target(
         name: "SharedIndex", dependencies: ["Client", "ClusterTools", "CPostgres", "JSON", "TextFormats"],
         path: "Sources/CLI/SharedIndex"),

@@ -38,7 +38,8 @@ void *clock_next(void **found, const char *name) {
     void *function = __atomic_load_n(found, __ATOMIC_RELAXED);
     if (function) return function;
     // Condition variables have an older kind, which a search without the version may find.
-    function = dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2");
+    // A search that fails allocates, which it must not while the allocator reads the clock to initialize itself.
+    if (strstr(name, "pthread_cond_")) function = dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2");
     if (!function) function = dlsym(RTLD_NEXT, name);
     __atomic_store_n(found, function, __ATOMIC_RELAXED);
     return function;
