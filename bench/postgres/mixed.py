@@ -332,7 +332,8 @@ def processor_seconds(processes: list[int]) -> float:
 
 
 async def wait_until_quiet(system: System) -> None:
-    """Work that is left over, such as building an index, must not slow another system down."""
+    """Work that is left over, such as building an index or writing files out, must not slow another system down."""
+    os.sync()
     used = -1.0
     while (now := processor_seconds(system.processes)) > used + 0.15:
         used = now
