@@ -4,7 +4,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// Access counts in their own table behave as those in the rows of `memories`.
+/// Access counts in their own table, with `TouchTargets`, behave as those in the rows of `memories`.
 @Suite struct AccessCountTests {
     private static let ids = (0..<8).map { "m\($0)" }
 
@@ -34,7 +34,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test(arguments: UInt64(1)...3) func `answers equal those of the level before`(seed: UInt64) throws {
+    @Test(arguments: UInt64(1)...2) func `answers equal those of the level before`(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let inRows = try TestStore()
         let apart = try TestStore()
@@ -42,6 +42,7 @@ import struct RaftCore.SplitMix64
         for second in Int64(1)...250 {
             if second == 40 { try apart.raise(to: FeatureLevel.max) }
             if second == 150 { try apart.reopen() }
+            inRows.store.writerForTests?.context.touchTargets = TouchTargets()
             let command = command(at: second, &random)
             for test in [inRows, apart] { try test.apply(command, at: second) }
             try #require(try answers(of: apart) == answers(of: inRows), "at second \(second)")

@@ -5,6 +5,7 @@
 final class ApplyContext {
     let database: Database
     var statements: ApplyStatements
+    var touchTargets = TouchTargets()
     var digest: StateDigest
     var meta: Meta
     var outcomeLedger: OutcomeLedger

@@ -39,6 +39,7 @@ extension ApplyContext {
         try statements.deleteMemory.bind(1, existing.row)
         try statements.deleteMemory.run()
         try removeAccess(row: existing.row, in: existing.memory.namespace)
+        touchTargets[existing.memory.id] = nil
         written.add(namespace: existing.memory.namespace)
         digest.memoryRemoved(row: existing.row, id: existing.memory.id)
         try forgetVector(row: existing.row)
@@ -96,6 +97,7 @@ extension ApplyContext {
         try statement.bind(18, memory.id)
         try statement.bind(19, memory.createdAt)
         try statement.run()
+        touchTargets[memory.id] = TouchTarget(row: row, memory)
         try addText(row: row, memory, tagsText: tagsText)
         digest.memoryWritten(row: row, memory)
         try vectorize(newRow: row, memory)
@@ -122,6 +124,7 @@ extension ApplyContext {
         }
         try statement.run()
         try removeAccess(row: existing.row, in: old.namespace)
+        touchTargets[old.id] = TouchTarget(row: existing.row, memory)
         // An import may have given the id to a new memory since the version that is brought back.
         if isReverting, memory.createdAt != old.createdAt {
             let values: [Value] = [.integer(existing.row), .text(memory.createdAt)]

@@ -46,6 +46,7 @@ extension ApplyContext {
             .optional(memory.expiresAt),
         ])
         try statement.run()
+        touchTargets[memory.id] = nil
         digest.memoryWritten(row: row.row, memory)
         changes.append(.written(row: row.row, RowAttributes(memory)))
         return normalized

@@ -69,7 +69,9 @@ extension ApplyContext {
             if promotedOrRaised || !after.expiresAt.hasSameBytes(as: old.expiresAt) {
                 try write(after, row: before.row, whole: promotedOrRaised)
                 try removeAccess(row: before.row, in: before.namespace)
+                touchTargets[id]?.columns = after
             } else {
+                touchTargets.setAccessCount(after.accessCount, of: id)
                 try writeAccess(count: after.accessCount, at: command.at, row: before.row, in: before.namespace)
             }
             written.add(namespace: before.namespace)
@@ -114,9 +116,8 @@ extension ApplyContext {
         try record(.stored, id: id, other: memory?.namespace, detail: detail, before: memory)
     }
 
-    private func touchable(
-        id: String
-    ) throws(StoreError) -> (row: Int64, columns: TouchedColumns, confidence: Double, namespace: String)? {
+    private func touchable(id: String) throws(StoreError) -> TouchTarget? {
+        if let known = touchTargets[id] { return known }
         let statement = statements.touchedByID
         defer { statement.reset() }
         try statement.bind(1, id)
@@ -126,7 +127,10 @@ extension ApplyContext {
             priority: statement.int64(2), accessCount: statement.int64(3),
             version: UInt64(bitPattern: statement.int64(4)), updatedAt: statement.text(5), lastAccessedAt: "",
             expiresAt: statement.optionalText(6))
-        return (statement.int64(0), columns, statement.double(7), statement.text(8))
+        let target = TouchTarget(
+            row: statement.int64(0), columns: columns, confidence: statement.double(7), namespace: statement.text(8))
+        touchTargets[id] = target
+        return target
     }
 
     private func write(_ columns: TouchedColumns, row: Int64, whole: Bool) throws(StoreError) {
