@@ -23,7 +23,6 @@ import Testing
             ),
             (["sync"], 2, "file"),
             (["sync", "/nowhere", "--direction", "up"], 1, "invalid direction: up (use pull, push, merge)"),
-            (["sync", "/nowhere"], 1, "cannot open /nowhere"),
         ]
         for (arguments, code, words) in cases {
             let (exit, text) = try await MnemeProcess.run(arguments)
@@ -31,6 +30,14 @@ import Testing
                 exit == .code(code) && text.contains(words), "\(arguments): \(String(describing: exit)) \(text)")
         }
         #expect(!FileManager.default.fileExists(atPath: directory.path + "/s"))
+        // This one starts a personal node, so it needs a home of its own.
+        try await ShellScript.run(
+            """
+            mneme connection use personal
+            trap 'mneme personal stop' EXIT
+            fails 'cannot open /nowhere' mneme sync /nowhere
+            [ $last_status = 1 ]
+            """, in: directory.path)
         try directory.remove()
     }
 

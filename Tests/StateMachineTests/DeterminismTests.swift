@@ -130,11 +130,12 @@ import struct RaftCore.SplitMix64
 
     @Test func `no statement of the apply path scans a table`() throws {
         let test = try TestStore()
+        try test.raise(to: FeatureLevel.max)
         let database = try Database(
             path: "\(test.directory.path)/generation-1/state.db", mode: .readOnly, cacheBytes: 1 << 20)
         let statements = try ApplyStatements(database)
         let all = Mirror(reflecting: statements).children.compactMap { $0.value as? Statement }
-        #expect(all.count == 24)
+        #expect(all.count == 26)
         for statement in all where !statement.sql.contains("memories_fts") {
             let plan = try Statement(database: database.handle, sql: "EXPLAIN QUERY PLAN " + statement.sql)
             while try plan.step() {
