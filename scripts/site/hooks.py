@@ -1,4 +1,6 @@
 """The hooks of MkDocs that make a site of pages which are written to be read in the repository."""
+# The linters run without MkDocs.
+# mypy: disable-error-code=import
 
 import json
 import logging
@@ -8,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import http_pages
-from mkdocs.structure.files import File  # type: ignore[import-not-found, import, unused-ignore]
+from mkdocs.structure.files import File
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -71,6 +73,11 @@ def on_files(files: Any, config: Any) -> None:
         files.append(File.generated(config, name, content=text))
 
 
+def unescape_bars(row: re.Match[str]) -> str:
+    """GitHub needs a backslash before a bar in the code of a table, and Python-Markdown would show it."""
+    return "`".join(part.replace(r"\|", "|") if index % 2 else part for index, part in enumerate(row[0].split("`")))
+
+
 def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
     name = page.file.src_uri
     page.meta["search"] = {"boost": SEARCH_WEIGHTS.get(name.partition("/")[0], 1)}
@@ -87,7 +94,4 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
             logging.getLogger("mkdocs.hooks").warning("%s links to %s, which does not exist", name, path)
         return link[1] if path in link[1] else f"{link[1]} (`{path}`)"
 
-    # GitHub needs a backslash before a bar in the code of a table, and Python-Markdown would show it.
-    markdown = re.sub(
-        r"(?m)^\|.*", lambda row: re.sub("`.*?`", lambda code: code[0].replace(r"\|", "|"), row[0]), markdown)
-    return LINK.sub(relink, markdown)
+    return LINK.sub(relink, re.sub(r"(?m)^\|.*", unescape_bars, markdown))
