@@ -109,30 +109,19 @@ struct CaptureChecks {
 
     // MARK: Reading the store
 
-    /// - Returns: Also a note if the deleted parts could not be read.
+    /// - Returns: Also notes on what was not read.
     private func clientText() async throws -> (ClientText, notes: [Finding]) {
-        let client: StoreClient
-        var isPersonal = false
+        let search: ClientTextSearch
         switch store {
-        case .nodes(let nodes, _): client = nodes
+        case .nodes(let client, _):
+            search = try await ClientTextSearch(in: client, limit: ClientTextSearch.clusterLimit)
         case .personal(let directory):
             guard directory.endpoint.socketPath.map(Files.exists) == true,
                 await PersonalNode.isServed(at: directory.endpoint)
             else { return (try ClientText(inStopped: directory.path + "/data/store"), []) }
-            client = StoreClient(endpoints: store.endpoints, options: ClientOptions(apiKey: nil))
-            isPersonal = true
+            let client = StoreClient(endpoints: store.endpoints, options: ClientOptions(apiKey: nil))
+            search = try await ClientTextSearch(in: client, limit: .max)
         }
-        var found = try await ClientText(in: client)
-        var notes: [Finding] = []
-        // The whole audit log of a cluster would take too long to read.
-        let namespaces: [String?] = isPersonal ? [nil] : try await found.likelyNamespaces(in: client).sorted()
-        for namespace in namespaces {
-            do { try await found.addDeleted(in: namespace, from: client) } catch let refused as ErrorResponse
-                where refused.status < 500
-            {
-                notes = [.ok(.capture, "not all deleted conversations were checked: \(refused)")]
-            }
-        }
-        return (found, notes)
+        return (search.found, search.omissions.sorted().map { .ok(.capture, $0) })
     }
 }

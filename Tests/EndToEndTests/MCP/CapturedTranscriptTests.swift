@@ -115,6 +115,45 @@ struct CapturedTranscriptTests {
             """#)
     }
 
+    /// Stores a client's text in the namespace `custom` of the node, as 0.3.0 did.
+    private static let legacyPart = """
+        say user 'SessionStart hook additional context: swordfish'
+        say assistant Noted
+        mneme mine --min-messages 2 -n custom s.jsonl
+        id=$(holder swordfish)
+        mneme export | sed s/mined_version/other/ > all.json
+        mneme delete $id
+        sed -i "s/$id/legacy-part/" all.json
+        mneme import all.json
+        """
+
+    @Test(arguments: ["mneme delete legacy-part", "mneme forget -n custom"])
+    func `doctor searches a cluster's namespace that has no live part`(removal: String) async throws {
+        try await shell(
+            """
+            \(Self.legacyPart)
+            \(removal)
+            mneme doctor > report
+            grep 'mneme erase .*legacy-part' report
+            lacks 'store is large' report
+            """)
+    }
+
+    @Test func `doctor says what it leaves out of a large cluster, and how to include it`() async throws {
+        try await shell(
+            """
+            \(Self.legacyPart)
+            mneme delete legacy-part
+            mkdir notes
+            for note in $(seq 1001); do echo "Fact $note" > notes/$note.md; done
+            mneme mine notes -n notes
+            mneme forget -n notes
+            mneme doctor | grep 'store is large.*mneme mine -n NAME'
+            mneme mine --min-messages 2 -n custom s.jsonl
+            mneme doctor | grep 'mneme erase .*legacy-part'
+            """)
+    }
+
     @Test func `the commands of doctor erase a summary of Codex, and keep the turns`() async throws {
         try await shell(
             #"""
