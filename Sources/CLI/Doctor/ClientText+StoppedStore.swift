@@ -6,6 +6,7 @@ import StoreAccess
 
 import struct StateMachine.Change
 
+/// Reads the live, archived and deleted parts of conversations from the files of a stopped node.
 extension ClientText {
     /// Reads the database itself, because a personal node is usually stopped, and `doctor` starts none.
     init(inStopped store: String) throws {
