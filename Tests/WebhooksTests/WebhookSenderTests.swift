@@ -207,30 +207,26 @@ import Testing
     @Test("lookups of one name share a thread, the queue is bounded, and a stuck pool fails fast")
     func bounds() async throws {
         let names = FakeResolver()
-        try await Self.withSender(names, threads: 2, waitingMax: 1) { sender, _ in
-            try await withThrowingTaskGroup(of: String?.self) { group in
-                for _ in 0..<5 {
-                    group.addTask { await sender.send(Self.message, to: "https://stuck1.example.com/").problem }
-                }
-                try await names.bell.wait(for: "one lookup") { names.asked.withLock { $0.count } == 1 }
-                group.addTask { await sender.send(Self.message, to: "https://stuck2.example.com/").problem }
-                try await names.bell.wait(for: "two lookups") { names.asked.withLock { $0.count } == 2 }
-                // Two more lookups need a thread, but only one may wait.
-                for number in 3...4 {
-                    group.addTask { await sender.send(Self.message, to: "https://stuck\(number).example.com/").problem }
-                }
-                let refused = try await group.next() ?? nil
-                #expect(
-                    refused?.hasSuffix("1 other names are waiting for a resolver thread") == true, "\(refused ?? "nil")"
-                )
-                // Counted before the lookup is released, because a send that starts afterwards would correctly look it
-                // up again.
-                #expect(names.asked.withLock { $0.filter { $0 == "stuck1.example.com" }.count } == 1)
-                names.free()
-                for try await each in group {
-                    #expect(each?.hasSuffix("resolves to a loopback address") == true, "\(each ?? "nil")")
-                }
+        try await Self.withSender(names, threads: 2, waitingMax: 1) { sender, pool in
+            // Unlike a send in a task, this has joined the pool when it returns.
+            func resolve(_ host: String) -> EventLoopFuture<[[UInt8]]> {
+                let promise = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: [[UInt8]].self)
+                _ = pool.resolve(host: host, promise)
+                return promise.futureResult
             }
+            var lookups = (0..<5).map { _ in resolve("stuck1.example.com") }
+            try await names.bell.wait(for: "one lookup") { names.asked.withLock { $0.count } == 1 }
+            lookups.append(resolve("stuck2.example.com"))
+            try await names.bell.wait(for: "two lookups") { names.asked.withLock { $0.count } == 2 }
+            // Two more lookups need a thread, but only one may wait.
+            lookups.append(resolve("stuck3.example.com"))
+            let refused = await sender.send(Self.message, to: "https://stuck4.example.com/").problem
+            #expect(refused == "cannot resolve 'stuck4.example.com': 1 other names are waiting for a resolver thread")
+            names.free()
+            for lookup in lookups {
+                #expect(try await lookup.get() == [[127, 0, 0, 1]])
+            }
+            #expect(names.asked.withLock { $0 } == (1...3).map { "stuck\($0).example.com" })
         }
         let stuckNames = FakeResolver()
         try await Self.withSender(stuckNames, threads: 1, waitingMax: 9, stuckAfter: .zero) { sender, _ in
