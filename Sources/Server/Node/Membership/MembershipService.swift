@@ -51,6 +51,7 @@ struct MembershipService: ClusterService {
         var deadline = begun + Self.decisionMilliseconds
         let retryUntil = begun + Self.retryMilliseconds
         var hasProbed = false
+        var probe: LogIndex?
         while true {
             try await catchUp(deadline: deadline, retryUntil: retryUntil)
             let configuration = await backend.membershipState().configuration
@@ -64,10 +65,10 @@ struct MembershipService: ClusterService {
                 if !hasProbed {
                     hasProbed = true
                     let start = backend.nowMilliseconds()
-                    await probeDisks(before: resolved.change)
+                    probe = await probeDisks(before: resolved.change)
                     deadline += backend.nowMilliseconds() - start
                 }
-                switch await backend.change(resolved.change, timeoutMilliseconds: remaining(deadline)) {
+                switch await propose(resolved.change, after: probe, deadline: deadline) {
                 case .applied(let index, _): return (resolved, index.rawValue)
                 case .refused(let reason): refusal = reason
                 case .unknown:
@@ -90,25 +91,39 @@ struct MembershipService: ClusterService {
         }
     }
 
-    /// Gives the members an entry to store, because the leader cannot tell that an idle one has a hung disk. Returns
-    /// when a quorum of the new voters has it, or when the leader would count those that lack it as late.
-    private func probeDisks(before change: MembershipChange) async {
+    /// On the leader, a change needs a quorum that has stored the probe, however few ticks the core has counted since.
+    private func propose(_ change: MembershipChange, after probe: LogIndex?, deadline: UInt64) async -> ProposalResult {
+        if let probe, await isStored(probe, byQuorumAfter: change) == false { return .refused(.quorumUnreachable) }
+        return await backend.change(change, timeoutMilliseconds: remaining(deadline))
+    }
+
+    /// Gives the members an entry to store, because the leader cannot tell that an idle one has a hung disk. Returns its
+    /// index when a quorum of the new voters has it, or when the leader would count those that lack it as late.
+    private func probeDisks(before change: MembershipChange) async -> LogIndex? {
         let state = await backend.membershipState()
         // The leader refuses an invalid change.
-        guard let next = try? state.configuration.applying(change) else { return }
-        guard next.voters != state.configuration.voters, state.hasWorkingQuorum(after: change) else { return }
+        guard let next = try? state.configuration.applying(change) else { return nil }
+        guard next.voters != state.configuration.voters, state.hasWorkingQuorum(after: change) else { return nil }
         let start = backend.nowMilliseconds()
         // A failed probe must not prevent a change, which may replace the disks that are too full for it.
         let result = await backend.writeProbe(timeoutMilliseconds: Int(Self.retryMilliseconds))
-        guard case .applied(let index, _) = result else { return }
+        guard case .applied(let index, _) = result else { return nil }
         // The leader allows an election timeout or three log writes. Its ticks may lag behind this clock.
         let now = backend.nowMilliseconds()
         let end = now + max(backend.electionTimeoutMilliseconds * 3 / 2, 3 * (now - start))
-        while backend.nowMilliseconds() < end, !Task.isCancelled {
-            let stored = await backend.membershipState().progress.filter { $0.matchIndex >= index.rawValue }.map(\.id)
-            if next.hasQuorum(of: { $0.rawValue == nodeID || stored.contains($0.rawValue) }) { return }
+        while backend.nowMilliseconds() < end, !Task.isCancelled, await isStored(index, byQuorumAfter: change) != true {
             await backend.pause()
         }
+        return index
+    }
+
+    /// Returns nil on a follower, which does not know what the others have stored.
+    private func isStored(_ index: LogIndex, byQuorumAfter change: MembershipChange) async -> Bool? {
+        let state = await backend.membershipState()
+        // The leader refuses an invalid change.
+        guard state.leaderID == nodeID, let next = try? state.configuration.applying(change) else { return nil }
+        let stored = state.progress.filter { $0.matchIndex >= index.rawValue }.map(\.id)
+        return next.hasQuorum { $0.rawValue == nodeID || stored.contains($0.rawValue) }
     }
 
     private func catchUp(deadline: UInt64, retryUntil: UInt64) async throws(ClusterRefusal) {
