@@ -100,7 +100,7 @@ import Testing
 
     @Test func `a node with a backlog is ready only for a probe that allows it`() async throws {
         try await ProcessFixture.run { fixture in
-            _ = try start(1, "--checkpoint-bytes 1", folder: "store", fixture)
+            _ = try start(1, "--checkpoint-bytes 1 --election-timeout-ms 10000", folder: "store", fixture)
             try await check("soon mneme cluster status --check", through: 1, fixture)
             try setDisk(1, syncMilliseconds: 1_500, fixture)
             try await check(
