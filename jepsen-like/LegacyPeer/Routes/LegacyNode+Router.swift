@@ -6,8 +6,10 @@ import JSON
 extension LegacyNode {
     func respond(to request: PeerRequest) async -> PeerResponse {
         guard request.path.hasPrefix("/api/v1/sync/") else { return .reply(await handled(request)) }
+        // A test may inject the next fault as soon as it sees the request, so the request takes its fault first.
+        let fault = nextFault()
         record(request)
-        switch nextFault() {
+        switch fault {
         case nil: return .reply(await handled(request))
         case .error: return .reply(.error(500, "internal server error"))
         case .unauthorized: return .reply(LegacyNode.unauthorized)
