@@ -49,9 +49,11 @@ import Testing
 
     @Test func `S5: concurrent stores of one title on two nodes keep different ids`() async throws {
         try await withPeers(2) { peers in
-            for peer in peers { peer.inject(PeerFault(.hold(.milliseconds(400)), times: 1)) }
+            for peer in peers { peer.inject(PeerFault(.gate)) }
             async let first = peers[0].remember("T", "from A")
             async let second = peers[1].remember("T", "from B")
+            try await eventually("both have stored the title") { peers.allSatisfy { !$0.receivedPushes.isEmpty } }
+            for peer in peers { peer.inject(nil) }
             let (a, b) = (try await first, try await second)
             #expect(a != b && peers[0].memories.map(\.id) == [a] && peers[1].memories.map(\.id) == [b])
             #expect(peers[0].memories.first?.content == peers[1].memories.first?.content)

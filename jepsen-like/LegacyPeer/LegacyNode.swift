@@ -139,6 +139,7 @@ public final class LegacyNode: Sendable {
     public func inject(_ fault: PeerFault?) { state.withLock { $0.fault = fault } }
 
     var isCutOff: Bool { state.withLock { $0.fault?.kind == .cutOff } }
+    var isGated: Bool { state.withLock { $0.fault?.kind == .gate } }
 
     /// Returns the fault to apply to the next request, and counts down a fault that has a limited number of uses.
     func nextFault() -> PeerFault.Kind? {

@@ -21,6 +21,8 @@ public struct PeerFault: Hashable, Sendable {
         case slowAnswer(Duration)
         /// Delays the request, then applies it and responds, even if the sender has timed out.
         case hold(Duration)
+        /// Like `hold`, but until this fault is cleared or replaced. Use it without `times`.
+        case gate
         /// Applies the request, then closes the connection without a response.
         case lostAnswer
         /// Like `hang`, but the node's own requests to its peers are dropped too.

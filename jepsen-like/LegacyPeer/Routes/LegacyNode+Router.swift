@@ -22,6 +22,11 @@ extension LegacyNode {
             return await waited(delay) ? .reply(reply) : .hangUp
         case .hold(let delay):
             return await waited(delay) ? .reply(await handled(request)) : .hangUp
+        case .gate:
+            while isGated {
+                guard await waited(.milliseconds(2)) else { return .hangUp }
+            }
+            return .reply(await handled(request))
         case .lostAnswer:
             _ = await handled(request)
             return .hangUp
