@@ -47,9 +47,10 @@ import Testing
 
     @Test func `a fault can delay a push or only its response`() async throws {
         try await withFault(.hold(.milliseconds(400))) { peer in
+            let start = ContinuousClock.now
             async let reply = peer.push(Self.push)
-            try await eventually("the push arrives") { !peer.receivedPushes.isEmpty }
-            #expect(peer.memories.isEmpty)
+            try await eventually("the push is applied") { !peer.memories.isEmpty }
+            #expect(ContinuousClock.now - start >= .milliseconds(400))
             #expect(try await reply.counters == ["applied": 1])
         }
         try await withFault(.slowAnswer(.seconds(60))) { peer in
