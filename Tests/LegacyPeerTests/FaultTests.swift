@@ -54,13 +54,15 @@ import Testing
             #expect(try await reply.counters == ["applied": 1])
         }
         try await withFault(.slowAnswer(.seconds(60))) { peer in
-            let silent = await isUnanswered {
-                try await peer.call(
-                    "POST", "/api/v1/sync/push", ["sender_agent_id": "a", "memories": [row("x", "T").json]],
-                    timeout: .milliseconds(100))
-            }
-            #expect(silent)
-            try await eventually("it is applied all the same") { peer.memories.count == 1 }
+            let pushing = Task { try await peer.push(Self.push) }
+            try await eventually("it is applied before the response") { peer.memories.count == 1 }
+            await peer.stop()
+            await #expect(throws: PeerCallError.self) { try await pushing.value }
+        }
+        try await withFault(.slowAnswer(.milliseconds(100))) { peer in
+            let start = ContinuousClock.now
+            #expect(try await peer.push(Self.push).counters == ["applied": 1])
+            #expect(ContinuousClock.now - start >= .milliseconds(100))
         }
     }
 
