@@ -43,6 +43,7 @@ struct HTTPConnectionTests {
         let second = connection.exchange(try get("/2", node.endpoint), timeout: .seconds(20))
         await #expect(throws: ExchangeError.timedOut(afterMilliseconds: 100)) { try await first.get() }
         await #expect(throws: ExchangeError.closed(afterSending: false)) { try await second.get() }
+        try await waitUntil("the node has read the request") { !node.requests.isEmpty }
         #expect(node.requests.count == 1)
     }
 
