@@ -39,6 +39,7 @@ struct MemoryClientTests {
         #expect(receipt.id == "id-1")
         #expect(receipt.entityTag == "\"9\"")
         #expect(receipt.endpoint == healthy.endpoint)
+        try await waitUntil("the silent node has read its request") { !silent.requests.isEmpty }
         let keys = [leaderless, silent, healthy].flatMap(\.requests).map { $0.headers["idempotency-key"] }
         #expect(keys == [receipt.idempotencyKey, receipt.idempotencyKey, receipt.idempotencyKey])
         #expect(healthy.requests.first?.headers["x-agent-id"] == "alice")
