@@ -191,14 +191,21 @@ import Testing
     func lateName() async throws {
         let names = FakeResolver()
         try await Self.withServer { port, seen in
-            try await Self.withSender(names, threads: 1, timeout: .milliseconds(500)) { sender, _ in
+            try await Self.withSender(names, threads: 1) { patient, pool in
+                // A lookup that has not begun by its deadline is dropped, so a patient send occupies the thread.
+                let occupying = Task { await patient.send(Self.message, to: "https://stuck.example.com/").problem }
+                try await names.bell.wait(for: "the lookup") { names.asked.withLock { $0.count } == 1 }
+                let sender = WebhookSender(
+                    loops: MultiThreadedEventLoopGroup.singleton, resolvers: pool, timeout: .milliseconds(500))
                 let stuck = await sender.send(Self.message, to: "https://stuck.example.com/").problem
                 #expect(stuck == "the host name was not resolved within 500 ms")
                 // The only resolver thread is busy, so the next lookup waits, times out and is never run.
                 let behind = await sender.send(Self.message, to: "http://localhost:\(port)/204").problem
                 #expect(behind == "the host name was not resolved within 500 ms")
                 // An IP address needs no resolver thread.
-                #expect(await sender.send(Self.message, to: "http://127.0.0.1:\(port)/204").problem == nil)
+                #expect(await patient.send(Self.message, to: "http://127.0.0.1:\(port)/204").problem == nil)
+                occupying.cancel()
+                _ = await occupying.value
             }
             #expect(seen().count == 1 && names.asked.withLock { $0 } == ["stuck.example.com"])
         }
