@@ -11,6 +11,9 @@ import Testing
 
 /// The load generator, tested against a scripted server.
 @Suite struct LoadGeneratorTests {
+    /// The seconds of a run that must count a response. Only time ends such a run, and it ignores later responses.
+    private static let window = 2.0
+
     @Test func `quantiles are accurate to one part in 128, from microseconds to minutes`() {
         for scale: UInt64 in [1, 37, 1000, 60_000] {
             var histogram = LatencyHistogram()
@@ -82,7 +85,7 @@ import Testing
         try await withServers(2, answering: { _ in .answer(status: 200, body: "{}") }) { endpoints, counters in
             let report = try await LoadGenerator.run(
                 LoadOptions(
-                    endpoints: endpoints, clients: 4, seconds: 0.3, warmupSeconds: 0.05, operation: .register,
+                    endpoints: endpoints, clients: 4, seconds: Self.window, warmupSeconds: 0.05, operation: .register,
                     keys: 10))
             #expect(report.errors == 0)
             #expect(report.operations > 0)
@@ -112,7 +115,8 @@ import Testing
         try await withServers(1, answering: answer) { endpoints, _ in
             let report = try await LoadGenerator.run(
                 LoadOptions(
-                    endpoints: endpoints, clients: 2, seconds: 0.4, warmupSeconds: 0, operation: .getRegister, keys: 5))
+                    endpoints: endpoints, clients: 2, seconds: Self.window, warmupSeconds: 0, operation: .getRegister,
+                    keys: 5))
             #expect(report.errors > 0)
             #expect(report.operations > 0)
             #expect(report.firstError == "503: no leader")
@@ -135,7 +139,8 @@ import Testing
         let listing = #"{"count":2,"memories":[{"id":"a"},{"id":"b"}]}"#
         try await withServers(1, answering: { _ in .answer(status: 200, body: listing) }) { endpoints, _ in
             let report = try await LoadGenerator.run(
-                LoadOptions(endpoints: endpoints, clients: 1, seconds: 0.1, warmupSeconds: 0, operation: .getMemory))
+                LoadOptions(
+                    endpoints: endpoints, clients: 1, seconds: Self.window, warmupSeconds: 0, operation: .getMemory))
             #expect(report.operations > 0)
         }
         let empty = #"{"count":0,"memories":[]}"#
