@@ -130,6 +130,7 @@ import Testing
     @Test func `a deletion that misses the quorum reaches the failed peer later`() async throws {
         var options = Mesh.Options()
         options.quorum = 3
+        options.timeoutMilliseconds = 5_000
         try await Mesh.run(options) { mesh in
             let id = try await mesh.client.remember("M")
             mesh.peers[0].inject(PeerFault(.error))
@@ -172,7 +173,7 @@ import Testing
     }
 
     @Test func `a repeated write misses the quorum until the peer has it`() async throws {
-        try await Self.withPeer { client, peer in
+        try await Self.withPeer(timeoutMilliseconds: 5_000) { client, peer in
             let body: JSONValue = ["title": "t", "content": "c"]
             let request = ClientRequest(
                 method: "POST", target: "/api/v1/memories", body: body.encoded(), idempotencyKey: "once")
