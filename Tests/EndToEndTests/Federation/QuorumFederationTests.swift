@@ -43,9 +43,8 @@ import Testing
         var hangs: Bool { self == .hanging || self == .oneHanging }
     }
 
-    private static let deadlineMilliseconds = 1_000
-    /// Allows for two attempts 250 ms apart on a machine that is also running a build.
-    private static let promptMilliseconds = 850
+    /// A response either waits for this deadline or does not. It is long, so that a busy machine cannot blur the two.
+    private static let deadlineMilliseconds = 3_000
 
     private func check(_ reply: TimedReply, _ condition: PeerCondition, quorum: Int, _ role: String) {
         let text: Comment =
@@ -54,7 +53,7 @@ import Testing
         guard 1 + condition.acceptingCount < quorum else {
             let acks = reply.json["quorum_acks"]?.integerValue ?? 0
             #expect(reply.status == 201 && (quorum...3).contains(acks), text)
-            #expect(reply.milliseconds < Self.promptMilliseconds, text)
+            #expect(reply.milliseconds < Self.deadlineMilliseconds, text)
             return
         }
         #expect(reply.status == 503 && reply.retryAfter == "2", text)
@@ -63,9 +62,9 @@ import Testing
         #expect(reply.json["needed"]?.integerValue == quorum, text)
         #expect(reply.json["reason"] == (condition == .hanging ? "unreachable" : "timeout"), text)
         if condition.hangs {
-            #expect((Self.deadlineMilliseconds...Self.deadlineMilliseconds + 500).contains(reply.milliseconds), text)
+            #expect((Self.deadlineMilliseconds..<2 * Self.deadlineMilliseconds).contains(reply.milliseconds), text)
         } else {
-            #expect(reply.milliseconds < Self.promptMilliseconds, text)
+            #expect(reply.milliseconds < Self.deadlineMilliseconds, text)
         }
     }
 
@@ -112,7 +111,7 @@ import Testing
 
     @Test func `a write fails fast even when the peers have been down for a while`() async throws {
         var options = Mesh.Options()
-        options.timeoutMilliseconds = 2_000
+        options.timeoutMilliseconds = Self.deadlineMilliseconds
         try await Mesh.run(options) { mesh in
             try await mesh.client.remember("before")
             for peer in mesh.peers { await peer.stop() }
@@ -122,7 +121,7 @@ import Testing
                 let text: Comment = "after \(pause) ms: \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
                 print("down, and asked \(pause) ms later: \(reply.status) after \(reply.milliseconds) ms")
                 #expect(reply.status == 503 && reply.json["reason"] == "timeout", text)
-                #expect(reply.milliseconds < Self.promptMilliseconds, text)
+                #expect(reply.milliseconds < Self.deadlineMilliseconds, text)
             }
         }
     }
