@@ -143,7 +143,7 @@ class PostgresClient:
         if self.system.row.is_wide:
             found = await self.reader.fetch(rows.WIDE_RECALL, vector, words)
         else:
-            found = await self.reader.fetch(rows.RECALL, namespace, vector, words)
+            found = await self.reader.fetch(rows.RECALL, vector, words, namespace)
         if self.system.row.has_defaults:
             self.system.touch([memory["id"] for memory in found])
         return [memory["title"] for memory in found]

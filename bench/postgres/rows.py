@@ -11,14 +11,17 @@ ALTER TABLE memories ADD embedding halfvec({corpus.DIMENSIONS}),
     ADD words tsvector GENERATED ALWAYS AS (to_tsvector('english', title || ' ' || content)) STORED;
 """
 TEXT_INDEX = "CREATE INDEX ON memories USING gin (words);"
+WORD_COUNTS = """
+CREATE TABLE word_counts AS
+SELECT word, ndoc::float / (SELECT count(*) FROM memories) AS share FROM ts_stat('SELECT words FROM memories');
+CREATE UNIQUE INDEX ON word_counts (word) INCLUDE (share);
+"""
 WIDE_INDEXES = f"""
 SET maintenance_work_mem = '1GB';
 SET max_parallel_maintenance_workers = 0;
 {TEXT_INDEX}
 CREATE INDEX ON memories USING hnsw (embedding halfvec_ip_ops);
-CREATE TABLE word_counts AS
-SELECT word, ndoc::float / (SELECT count(*) FROM memories) AS share FROM ts_stat('SELECT words FROM memories');
-CREATE UNIQUE INDEX ON word_counts (word) INCLUDE (share);
+{WORD_COUNTS}
 """
 # Free space in each page lets most touches leave the indexes alone.
 ACCESS_COLUMNS = """
@@ -44,25 +47,6 @@ UPDATE memories SET access_count = access_count + times, accessed_at = now(),
     priority = least(10, priority + (access_count + times) / 10 - access_count / 10)
 FROM unnest($1::uuid[], $2::integer[]) AS touched (id, times) WHERE memories.id = touched.id
 """
-RESULTS = """
-SELECT id, namespace, title, content, tier, priority, tags, metadata, created_at, updated_at, expires_at, score
-FROM best JOIN memories ON ctid = place ORDER BY score DESC"""
-# One scan of the namespace, which is small. An HNSW index would cost every store several ms. The best 30 by meaning
-# and the best 30 by words are joined by reciprocal rank fusion.
-RECALL = f"""
-WITH question AS (SELECT to_tsquery('english', $3)), scored AS MATERIALIZED (
-    SELECT ctid AS place, embedding <#> $2 AS distance,
-        CASE WHEN words @@ (TABLE question) THEN ts_rank(words, (TABLE question)) END AS score
-    FROM memories WHERE namespace = $1 AND (expires_at IS NULL OR expires_at > now())
-), ranked AS (
-    (SELECT place, rank() OVER (ORDER BY distance) FROM scored ORDER BY distance LIMIT 30)
-    UNION ALL
-    (SELECT place, rank() OVER (ORDER BY score DESC) FROM scored WHERE score IS NOT NULL ORDER BY score DESC LIMIT 30)
-), best AS (
-    SELECT place, sum(1 / (60.0::float + rank)) AS score FROM ranked GROUP BY place ORDER BY score DESC LIMIT 10
-)
-{RESULTS}
-"""
 # The sum of the weights of the question's words that a row contains. A subquery for each row would cost more.
 WORD_RANK = " + ".join(
     f"CASE WHEN words @@ (SELECT terms[{n}] FROM question) THEN (SELECT weights[{n}] FROM question) ELSE 0 END"
@@ -70,27 +54,36 @@ WORD_RANK = " + ".join(
 )
 CANDIDATES = f"""SELECT ctid AS place, embedding <#> $1 AS distance, {WORD_RANK} AS rank FROM memories
     WHERE (expires_at IS NULL OR expires_at > now())"""
-# Ranking every row that has a common word would take most of the time. So, as in Mneme, the index is asked only for
-# the rarest words, and their rows are ranked by all words. A limit above 1 % of the rows finds no more answers.
-# `ts_rank` ignores how rare a word is, so words are weighted, and the two scores added, as in Mneme.
-WIDE_RECALL = f"""
+
+
+def recall(candidates: str) -> str:
+    """`ts_rank` ignores how rare a word is, so words are weighted, and the two scores added, as in Mneme."""
+    return f"""
 WITH counted AS MATERIALIZED (
     SELECT word, share, -ln(share) AS weight, sum(share) OVER (ORDER BY share, word) AS total
     FROM word_counts WHERE word = ANY (tsvector_to_array(to_tsvector('english', $2)))
 ), question AS (
     SELECT array_agg(quote_literal(word)::tsquery) AS terms, array_agg(weight) AS weights, sum(weight) FROM counted
-), rare AS (
-    SELECT string_agg(quote_literal(word), ' | ')::tsquery FROM counted WHERE total <= greatest(share, 0.01)
 ), found AS (
-    ({CANDIDATES} ORDER BY distance LIMIT 30)
-    UNION
-    ({CANDIDATES} AND words @@ (TABLE rare) ORDER BY rank DESC LIMIT 120)
+    {candidates}
 ), best AS (
     SELECT place, (rank / greatest(max(rank) OVER (), 0.6 * (SELECT sum FROM question))) ^ 2 - distance AS score
     FROM found ORDER BY score DESC LIMIT 10
 )
-{RESULTS}
+SELECT id, namespace, title, content, tier, priority, tags, metadata, created_at, updated_at, expires_at, score
+FROM best JOIN memories ON ctid = place ORDER BY score DESC
 """
+
+
+# One scan of the namespace, which is small. An HNSW index would cost every store several ms.
+# `OFFSET 0` keeps the planner from computing the rank twice.
+RECALL = recall(f"{CANDIDATES} AND namespace = $3 OFFSET 0")
+# Ranking every row that has a common word would take most of the time. So, as in Mneme, the index is asked only for
+# the rarest words, and their rows are ranked by all words. A limit above 1 % of the rows finds no more answers.
+RARE_WORDS = "SELECT string_agg(quote_literal(word), ' | ')::tsquery FROM counted WHERE total <= greatest(share, 0.01)"
+WIDE_RECALL = recall(f"""({CANDIDATES} ORDER BY distance LIMIT 30)
+    UNION
+    ({CANDIDATES} AND words @@ ({RARE_WORDS}) ORDER BY rank DESC LIMIT 120)""")
 
 
 @dataclass(frozen=True)
@@ -105,7 +98,7 @@ class Row:
     has_defaults: bool = False
     # What PostgreSQL runs before and after it is filled.
     schema: str = SCHEMA
-    indexes: str = ""
+    indexes: str = WORD_COUNTS
 
 
 ROWS = {
@@ -115,5 +108,5 @@ ROWS = {
     "defaults": Row(
         "three servers, touches, restricted keys and inflected words", has_defaults=True, schema=SCHEMA + ACCESS_COLUMNS
     ),
-    "writes": Row("three servers, stores without vectors", recall_share=0, has_vectors=False, schema=""),
+    "writes": Row("three servers, stores without vectors", recall_share=0, has_vectors=False, schema="", indexes=""),
 }
