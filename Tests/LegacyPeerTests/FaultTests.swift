@@ -61,7 +61,8 @@ import Testing
         }
         try await withFault(.slowAnswer(.milliseconds(100))) { peer in
             let start = ContinuousClock.now
-            #expect(try await peer.push(Self.push).counters == ["applied": 1])
+            let reply = try await peer.push(Self.push)
+            #expect(reply.counters == ["applied": 1])
             #expect(ContinuousClock.now - start >= .milliseconds(100))
         }
     }
