@@ -19,10 +19,12 @@ extension TouchTarget {
 /// two B-trees for each hit of a recall.
 ///
 /// Invariant: an entry equals what the writer's connection would read. Every write of a row sets or removes its entry,
-/// and a writer does not outlive a rollback.
+/// a writer does not outlive a rollback, and no savepoint encloses a write of a memory.
 struct TouchTargets {
     /// With this many entries, the dictionary takes 22 MB.
     private static let countMax = 190_000
+    /// Each entry may have its own copy of a long namespace.
+    private static let namespaceBytesMax = 8 << 20
 
     /// 128 bits of the process's secret hash, so that no two ids have the same key.
     private struct Key: Hashable {
@@ -81,12 +83,20 @@ struct TouchTargets {
     }
 
     private var entries: [Key: Entry] = [:]
+    private var namespaceBytes = 0
 
     subscript(id: String) -> TouchTarget? {
         get { entries[Key(id)]?.target }
         set {
-            if entries.count >= Self.countMax { entries.removeAll(keepingCapacity: true) }
-            entries[Key(id)] = newValue.flatMap(Entry.init)
+            let key = Key(id)
+            namespaceBytes -= entries.removeValue(forKey: key)?.namespace.utf8.count ?? 0
+            guard let entry = newValue.flatMap(Entry.init) else { return }
+            if entries.count >= Self.countMax || namespaceBytes >= Self.namespaceBytesMax {
+                entries.removeAll(keepingCapacity: true)
+                namespaceBytes = 0
+            }
+            entries[key] = entry
+            namespaceBytes += entry.namespace.utf8.count
         }
     }
 

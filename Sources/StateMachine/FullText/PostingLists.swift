@@ -68,6 +68,8 @@ struct PostingList: Sendable {
 struct PostingLists {
     private var lists: [IntegerKey: PostingList] = [:]
     private(set) var heapBytes = 0
+    /// Tokens are divided into 16 groups by their hashes, which are evicted in turn.
+    private var nextEvicted: UInt64 = 0
 
     subscript(token: Int) -> PostingList? { lists[IntegerKey(token)] }
 
@@ -90,10 +92,14 @@ struct PostingLists {
         evict(beyond: bytesMax)
     }
 
+    /// Evicting in the dictionary's own order would crowd the remaining keys into adjacent buckets, and slow lookups.
     private mutating func evict(beyond bytesMax: Int) {
         guard heapBytes > bytesMax else { return }
-        for token in Array(lists.keys) where heapBytes > bytesMax / 8 * 7 {
-            heapBytes -= lists.removeValue(forKey: token)?.heapBytes ?? 0
+        while heapBytes > bytesMax / 8 * 7 {
+            for token in lists.keys.filter({ $0.value >> 60 == nextEvicted }) {
+                heapBytes -= lists.removeValue(forKey: token)?.heapBytes ?? 0
+            }
+            nextEvicted = (nextEvicted + 1) % 16
         }
     }
 }

@@ -2,7 +2,7 @@
 ///
 /// Clients cannot choose these values, so they do not need SipHash, which costs more than the rest of a lookup.
 struct IntegerKey: Hashable {
-    private let value: UInt64
+    let value: UInt64
 
     init(_ value: some BinaryInteger) { self.value = UInt64(truncatingIfNeeded: value) }
 

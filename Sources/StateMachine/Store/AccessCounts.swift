@@ -48,7 +48,7 @@ enum AccessCounts {
 }
 
 extension Table {
-    /// The digest, moves and exports have these values as part of their memory.
+    /// The running digest, moves and exports have these values as part of their memory.
     static let accesses = Table(
         0, "accesses", key: ["key"], [], move: .converted, export: .omitted, erase: .nothing)
 }
