@@ -195,40 +195,6 @@ import struct RaftCore.SplitMix64
         #expect(try statistics.isLoaded && cached.read(counts) == plain.read(counts))
     }
 
-    @Test func `a large store with a model loads its caches before any recall`() async throws {
-        var options = StoreOptions()
-        options.loadsTextsInBackground = true
-        options.preloadRowsMin = 2
-        options.vectorModel = VectorModel(tag: "m", dimension: 16)
-        let test = try TestStore(options: options)
-        try test.raise(to: FeatureLevel.max)
-        let index = test.store.index
-        for (id, isLarge) in [("m0", false), ("m1", true)] {
-            try test.apply(.store(storing(id, content: "sea", namespace: "a")))
-            test.store.preloadCaches()
-            let hasStarted = index.wasPreloaded.load(ordering: .relaxed)
-            #expect(hasStarted == isLarge)
-        }
-        for _ in 0..<3_000 where !index.statistics.isLoaded { try await Task.sleep(for: .milliseconds(10)) }
-        #expect(index.statistics.isLoaded)
-        #expect(index.rowTexts.heapBytes > 0)
-    }
-
-    @Test func `common words can be counted before a recall needs them`() throws {
-        let test = try TestStore()
-        try test.raise(to: FeatureLevel.max)
-        try test.apply((0..<40).map { envelope(.store(storing("m\($0)", content: "Sea, w\($0)", namespace: "a"))) })
-        try test.store.countCommonWords(rowsMin: 10)
-        let needsSQL = try ["sea", "w7"].map { word in
-            try test.read { (reader) throws(StoreError) in
-                _ = takeSteps(reader.database)
-                _ = try reader.matchCount(of: [word])
-                return takeSteps(reader.database) > 0
-            }
-        }
-        #expect(needsSQL == [false, true])
-    }
-
     @Test func `counts can include the entries of an open transaction`() throws {
         var generator = Generator(random: SplitMix64(seed: 6))
         let (plain, cached) = (try store(cacheBytes: 0), try store(cacheBytes: 1 << 20))

@@ -19,7 +19,7 @@ extension StoreReader {
             defer { rows.reset() }
             try rows.bind(1, loaded)
             var (texts, bytes) = ([TokenSequence](), 0)
-            let wantsTexts = index.rowTexts.heapBytes > 0 || index.wasPreloaded.load(ordering: .relaxed)
+            let wantsTexts = index.rowTexts.heapBytes > 0 || index.statistics.wasPreloaded
             let snapshot = wantsTexts && index.rowTexts.hasRoom ? snapshotRowCache : nil
             while try rows.step() {
                 let (text, row) = (TokenSequence(rows, segmenter), rows.int64(3))
@@ -41,9 +41,10 @@ extension MemoryStore {
     private static let sampledRows = 256
     private static let commonWordsMax = 128
 
-    /// Counts the words that a sample suggests are in at least `rowsMin` rows. Call it before serving: counting one takes
-    /// as long as many recalls, so the first recalls would wait for each other until they are refused.
-    public func countCommonWords(rowsMin: Int = 50_000) throws(StoreError) {
+    /// Counts the words that a sample suggests are common. Call it before serving: counting one takes as long as many
+    /// recalls, so the first recalls would wait for each other until they are refused.
+    public func countCommonWords() throws(StoreError) {
+        let rowsMin = options.commonWordRowsMin
         let total = index.state.withLock { $0.directory.count }
         guard total >= 4 * rowsMin else { return }
         try readCommitted { (reader) throws(StoreError) in
@@ -64,13 +65,12 @@ extension MemoryStore {
         }
     }
 
-    /// Starts to load the caches of a large store, once, so that its first requests do not compete with that. A store
+    /// Starts to load the empty caches of a large store, so that its next requests do not compete with that. A store
     /// without an embedding model may never be recalled from, and loaded caches add to the cost of each write.
     public func preloadCaches() {
         let index = self.index
         let isWorthwhile = index.state.withLock { $0.directory.count >= options.preloadRowsMin && !$0.models.isEmpty }
-        guard options.loadsTextsInBackground, isWorthwhile, !index.wasPreloaded.exchange(true, ordering: .relaxed)
-        else { return }
+        guard options.loadsTextsInBackground, isWorthwhile, index.statistics.beginPreload() else { return }
         index.statistics.requestLoader()
         continueLoading(index.statistics)
         preloadSimilarTitles(isForced: true)

@@ -21,6 +21,7 @@ final class TextStatistics: Sendable {
         var loadedRow: Int64? = 0
         /// The number of lookups since the last step of loading that a complete load would have spared.
         var misses = 0
+        var wasPreloaded = false
 
         init(at index: UInt64) { indexes = index...index }
 
@@ -201,6 +202,14 @@ final class TextStatistics: Sendable {
     func takeStep(at index: UInt64) -> Bool {
         let isDue = withState(at: index) { $0.misses >= Self.missesPerStep && exchange(&$0.misses, with: 0) > 0 }
         return isDue == true && !hasLoader.load(ordering: .relaxed)
+    }
+
+    /// Whether loading was started without a miss, since the numbers were last forgotten.
+    var wasPreloaded: Bool { state.withLock { $0.wasPreloaded } }
+
+    /// Returns false if that has happened already, or if a loader is still running.
+    func beginPreload() -> Bool {
+        !hasLoader.load(ordering: .relaxed) && !state.withLock { exchange(&$0.wasPreloaded, with: true) }
     }
 
     func requestLoader() { wantsLoader.store(true, ordering: .relaxed) }

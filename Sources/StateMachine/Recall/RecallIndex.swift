@@ -26,7 +26,6 @@ final class RecallIndex: Sendable {
     let state: Mutex<State>
     let statistics: TextStatistics
     let rowTexts: RowTextCache
-    let wasPreloaded = Atomic(false)
     let listBookmarks = ListBookmarks()
     /// Called when there are new vectors to link into the HNSW graph.
     let wake: @Sendable () -> Void

@@ -312,6 +312,8 @@ public final class MemoryStore: @unchecked Sendable {
         try writerLock.withLock { () throws(StoreError) in
             try install(snapshotPath, index: index, term: term, over: try committedWriter("install a snapshot"))
         }
+        // The snapshot is installed even if this fails. A recall then counts the words, and reports the error.
+        try? countCommonWords()
     }
 
     private func install(_ snapshotPath: String, index: UInt64, term: UInt64, over old: Writer) throws(StoreError) {
