@@ -27,6 +27,7 @@ let support: [Target] = [
     .systemLibrary(name: "CZlib", path: "Sources/Support/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(
         name: "CPostgres", path: "Sources/Support/CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
+    .target(name: "CAllocator", path: "Sources/Support/CAllocator"),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
     .target(name: "Version", path: "Sources/Support/Version"),
     .target(name: "Randomness", path: "Sources/Support/Randomness"),
@@ -219,11 +220,11 @@ let commandLine: [Target] = [
     .executableTarget(
         name: "mneme",
         dependencies: [
-            "BackupFormat", "Benchmarks", "Client", "ClusterTools", "Doctor", "Drills", "Embedding", "Failpoint",
-            "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "Mining", "MnemeCrypto", "ModelHub",
-            "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry", "Server",
-            "StateMachine",
-            "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser, logging,
+            "BackupFormat", "Benchmarks", "CAllocator", "Client", "ClusterTools", "Doctor", "Drills", "Embedding",
+            "Failpoint", "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "Mining", "MnemeCrypto",
+            "ModelHub", "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry",
+            "Server", "StateMachine", "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser,
+            logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants, linkerSettings: allocator),
     .target(
         name: "SharedIndex", dependencies: ["Client", "ClusterTools", "CPostgres", "JSON", "TextFormats"],
