@@ -109,6 +109,7 @@ import Testing
     }
 
     @Test func `a new peer receives the existing data, and new writes do not wait for that copy`() async throws {
+        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
         options.timeoutMilliseconds = 2_000
