@@ -58,7 +58,10 @@ struct ResourceLimits {
         return kibibytes.flatMap { Int($0) }.map { $0 << 10 }
     }
 
-    private func words(of path: String) -> [Substring] { text(of: path).split(whereSeparator: \.isWhitespace) }
+    /// Splits bytes, because splitting characters is a measurable part of an idle node's CPU time.
+    private func words(of path: String) -> [Substring] {
+        text(of: path).utf8.split { $0 <= UInt8(ascii: " ") }.map(Substring.init)
+    }
 
     private func text(of path: String) -> String { ProcessMetrics.text(of: root + path) }
 }
