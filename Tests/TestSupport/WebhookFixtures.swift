@@ -104,13 +104,14 @@ final class ManualClock: Clock, TimeSource {
 final class SignalingService: MemoryService {
     private let base: LocalService
     private let events: EventSignal
-    private let counts = Mutex((reads: 0, failures: 0))
+    private let counts = Mutex((reads: 0, readsWithoutCommit: 0, failures: 0))
 
     init(_ base: LocalService, _ events: EventSignal) {
         self.base = base
         self.events = events
     }
     var reads: Int { counts.withLock { $0.reads } }
+    var readsWithoutCommit: Int { counts.withLock { $0.readsWithoutCommit } }
     /// The number of writes that failed.
     var failures: Int { counts.withLock { $0.failures } }
 
@@ -131,6 +132,13 @@ final class SignalingService: MemoryService {
             events.notify()
         }
         return try await base.read(body)
+    }
+    func read<Result: Sendable>(
+        _ context: ReadContext, in pinned: PinnedRead?,
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(ServiceError) -> Result {
+        if context.skipsOpenTransaction { counts.withLock { $0.readsWithoutCommit += 1 } }
+        return try await read(body)
     }
     func featureLevel() -> UInt16 { base.featureLevel() }
     func keyRing() -> KeyRing { base.keyRing() }

@@ -44,6 +44,18 @@ import Testing
         }
     }
 
+    @Test func `polls force a commit only while there are subscribers`() async throws {
+        try await DispatcherFixture.run { fixture in
+            try await fixture.waitForPolls()
+            try await fixture.subscribe(Self.hook)
+            try await fixture.waitForPolls()
+            let count = fixture.service.readsWithoutCommit
+            #expect(count > 0)
+            try await fixture.waitForPolls()
+            #expect(fixture.service.readsWithoutCommit == count)
+        }
+    }
+
     @Test("a failing subscriber gets all events in order once it recovers, and blocks no others")
     func retried() async throws {
         try await DispatcherFixture.run { fixture in

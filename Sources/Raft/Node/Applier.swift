@@ -146,8 +146,16 @@ final class Applier: @unchecked Sendable {
         if gathered.isEmpty { clearDiskFull() }
         guard !isEndScheduled, !isFinished, machine.hasOpenTransaction else { return }
         isEndScheduled = true
+        scheduleEnd(periodsLeft: options.openPeriodsMax)
+    }
+
+    private func scheduleEnd(periodsLeft: Int) {
+        let busyIndex = applied.index.rawValue + options.busyEntriesMin
         clock.after(nanoseconds: options.openTransactionNanosecondsMax, on: serialQueue) { [self] in
-            submit([.endTransaction])
+            guard periodsLeft > 1, !isFinished, applied.index.rawValue >= busyIndex else {
+                return submit([.endTransaction])
+            }
+            scheduleEnd(periodsLeft: periodsLeft - 1)
         }
     }
 

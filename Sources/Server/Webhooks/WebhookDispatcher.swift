@@ -109,8 +109,11 @@ public final class WebhookDispatcher: Sendable {
             return true
         }
         let current = scheduler
+        var context = ReadContext()
+        // A new subscription is committed to SQLite at once, so only the events of known ones need a commit.
+        context.skipsOpenTransaction = current.queues.isEmpty
         do throws(ServiceError) {
-            scheduler = try await service.read { reader throws(StoreError) in
+            scheduler = try await service.read(context, in: nil) { reader throws(StoreError) in
                 var next = current
                 try next.poll(from: reader)
                 return next

@@ -25,7 +25,7 @@ public struct StoreOptions: Hashable, Sendable {
     public var walCheckpointBytes: Int64 = 32 << 20
     /// Maximum number of entries acknowledged in one transaction before it is committed; 0 commits every batch. A
     /// reader that needs those entries waits for the commit, which takes about 20 µs per entry.
-    public var openEntriesMax = 512
+    public var openEntriesMax = 2_048
     /// The full-text index is written once this many texts have changed; 0 writes it at every commit. Until then, reads
     /// search those texts in memory.
     public var textTailEntriesMax = 2_048

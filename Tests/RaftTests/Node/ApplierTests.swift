@@ -37,6 +37,20 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
         #expect(fixture.finished == 1 && !fixture.machine.hasOpenTransaction)
     }
 
+    @Test(arguments: [(3, 4), (20, 10)])
+    func `a transaction stays open while many entries arrive, but not for ever`(busyPeriods: UInt64, end: UInt64) {
+        let fixture = ApplierFixture { $0.openTransactionNanosecondsMax = 1_000_000 }
+        fixture.machine.leavesOpen = true
+        fixture.submit(entries(1...40))
+        fixture.run(500_000)
+        for period in 1...end {
+            #expect(fixture.machine.hasOpenTransaction)
+            if period <= busyPeriods { fixture.submit(entries((40 * period + 1)...(40 * period + 40))) }
+            fixture.run(1_000_000)
+        }
+        #expect(!fixture.machine.hasOpenTransaction)
+    }
+
     @Test func `housekeeping runs after three idle intervals, and a checkpoint follows if the state shrank`() {
         let fixture = ApplierFixture()
         fixture.submit(entries(1...100))
