@@ -25,6 +25,8 @@ struct CompactionProgress {
     var rowsDuringRemoval: Int?
     /// Whether the last idle step found the database mostly free, but too large for `VACUUM`.
     var wantsRewrite = false
+    /// The applied index at which a step last found nothing to do, so that an idle node need not query SQLite again.
+    var compactIndex: UInt64?
 }
 
 extension MemoryStore {
@@ -44,7 +46,8 @@ extension MemoryStore {
     public func compactStep() throws(StoreError) -> CompactionStep {
         try writerLock.withLock { () throws(StoreError) in
             try withWriter("compact the store") { (writer) throws(StoreError) in
-                guard mayCompact(writer) else { return .nothing }
+                let isCompact = writer.compaction.compactIndex == applied().index && !writer.isNearLowMark
+                guard !isCompact, mayCompact(writer) else { return .nothing }
                 try commitAcknowledged(writer)
                 try flushTextTail(writer)
                 if try mergeTextIndex(writer, pages: Self.mergePages) { return .merged }
@@ -160,6 +163,7 @@ extension MemoryStore {
             Double(freeBytes) >= options.vacuumFreeFraction * Double(freeBytes + usedBytes)
             && freeBytes >= options.vacuumBytes.lowerBound
         writer.compaction.wantsRewrite = isSparse && usedBytes > options.vacuumBytes.upperBound
+        writer.compaction.compactIndex = isSparse || writer.isNearLowMark ? nil : applied().index
         let neededBytes = usedBytes + usedBytes / 8 + options.walCheckpointBytes - directory.growth.walBytes
         guard isSparse, !writer.compaction.wantsRewrite,
             // VACUUM writes every used page to the WAL, which could not be truncated while a streamed response or a
