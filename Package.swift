@@ -325,9 +325,8 @@ let tests: [Target] = [
     .testTarget(
         name: "APITests",
         dependencies: [
-            "API", "Client", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Server", "Service",
-            "StateMachine",
-            "TestSupport", "TextFormats", "Webhooks", logging,
+            "API", "Client", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Raft", "Server", "Service",
+            "StateMachine", "TestSupport", "TextFormats", "Webhooks", logging,
         ]),
     .testTarget(
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),

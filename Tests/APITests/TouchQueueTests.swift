@@ -1,4 +1,5 @@
 import Logging
+import Raft
 import Service
 import StateMachine
 import Synchronization
@@ -34,7 +35,7 @@ import Testing
             recorder.timers.withLock { $0.append(work) }
         } propose: { [recorder] bytes, done in
             recorder.commands.withLock { $0.append(bytes) }
-            done(true)
+            done(.touched(1_000))
         }
         for _ in 0..<TouchQueue.burstRounds { queue.add(["first"], by: RecallCaller(), mayWait: true) }
         #expect(try takeProposed().count == TouchQueue.burstRounds)
@@ -56,10 +57,14 @@ import Testing
     }
 
     @Test func `a touch that extends a TTL does not wait`() throws {
-        for (tier, seconds, extends) in [(Tier.short, 60, true), (.short, 7_200, false), (.mid, 7_200, true)] {
+        let cases: [(Tier, Int, Int64, Bool)] = [
+            (.short, 60, 0, true), (.short, 7_200, 4, false), (.mid, 7_200, 0, true), (.mid, 500_000, 3, false),
+            (.mid, 500_000, 4, true),
+        ]
+        for (tier, seconds, accesses, extends) in cases {
             let memory = Memory(
                 id: "c", tier: tier, namespace: "n", title: "t", content: "c", tags: [], priority: 5, confidence: 1,
-                source: "api", accessCount: 0, createdAt: "", updatedAt: "", lastAccessedAt: nil,
+                source: "api", accessCount: accesses, createdAt: "", updatedAt: "", lastAccessedAt: nil,
                 expiresAt: Timestamp.text(nanoseconds: Int64(seconds) * 1_000_000_000), metadata: "{}", version: 1)
             #expect(RecallCaller.extendsTTL(ofAny: [memory], atNanoseconds: 0) == extends)
         }
@@ -72,18 +77,28 @@ import Testing
         #expect(try takeProposed().joined().count == 30_000)
     }
 
-    @Test func `unconfirmed touches are counted, and the first that extends a TTL is logged`() {
+    @Test(arguments: [
+        (ProposalResult.refused(.noLeader), 6), (.touched(1), 3),
+        (.applied(index: LogIndex(1), outcome: OutcomeCodec.encode(.notFound)), 6),
+    ])
+    func `lost touches are counted, and the first that extends a TTL is logged`(result: ProposalResult, lost: Int) {
         let logger = Logger(label: "test") { _ in WarningCounter(recorder: recorder) }
-        let failing = TouchQueue(clock: ManualClock(), logger: logger) { _, done in done(false) }
+        let failing = TouchQueue(clock: ManualClock(), logger: logger) { _, done in done(result) }
         for (mayWait, warnings) in [(true, 0), (false, 1), (false, 1)] {
             failing.add(["a", "b"], by: RecallCaller(), mayWait: mayWait)
             #expect(recorder.warnings.withLock { $0 } == warnings)
         }
-        #expect(failing.droppedCount == 6)
+        #expect(failing.droppedCount == lost)
     }
 
     @Test func `shutdown flushes queued access counts`() async throws {
         await queue.drain()
         #expect(try takeProposed() == [["a", "b"]])
+    }
+}
+
+extension ProposalResult {
+    static func touched(_ count: Int) -> Self {
+        .applied(index: LogIndex(1), outcome: OutcomeCodec.encode(.touched(count: count)))
     }
 }

@@ -1,5 +1,6 @@
 import JSON
 import Logging
+import Raft
 import Service
 import Synchronization
 import Testing
@@ -102,7 +103,7 @@ struct SharedLimitTests {
     }
 
     @Test func `one agent's touches do not crowd out another's, and each names its own agent`() throws {
-        let proposed = Mutex([(bytes: [UInt8], done: @Sendable (Bool) -> Void)]())
+        let proposed = Mutex([(bytes: [UInt8], done: @Sendable (ProposalResult) -> Void)]())
         let queue = TouchQueue(clock: ManualClock(), logger: Logger(label: "test")) { bytes, done in
             proposed.withLock { $0.append((bytes, done)) }
         }
@@ -114,7 +115,7 @@ struct SharedLimitTests {
             if case .touch(let touch) = envelope.command {
                 counts[envelope.caller ?? "", default: 0] += touch.ids.count
             }
-            next.done(true)
+            next.done(.touched(1_000))
         }
         expectSame(counts, ["red": 11_000, "blue": 1])
         expectSame(queue.droppedCount, 19_000)

@@ -46,9 +46,7 @@ final class ReplicatedMemoryService: MemoryService {
         self.reserve = SpaceReserve(budget: context.storage.budget, store: store, gauges: node.gauges)
         self.admission = WriteAdmission(node: node, tickMilliseconds: context.tickMilliseconds)
         self.touches = TouchQueue(clock: context.clock, logger: context.logger) { [node] command, done in
-            node.propose(command, timeoutNanoseconds: 2_000_000_000) { result in
-                if case .applied = result { done(true) } else { done(false) }
-            }
+            node.propose(command, timeoutNanoseconds: 2_000_000_000, done)
         }
     }
 

@@ -15,8 +15,8 @@ import Synchronization
 /// Each round costs every node a sync and usually a commit. After a burst of rounds, touches that may wait therefore
 /// gather for a round every 100 ms.
 final class TouchQueue: Sendable {
-    /// Proposes a command, and reports whether it is known to be applied.
-    typealias Propose = @Sendable ([UInt8], @escaping @Sendable (_ isApplied: Bool) -> Void) -> Void
+    /// Proposes a command, and reports its result.
+    typealias Propose = @Sendable ([UInt8], @escaping @Sendable (ProposalResult) -> Void) -> Void
     private typealias Round = [(recaller: RecallCaller, ids: [String], extendsTTL: Bool)]
 
     private struct State {
@@ -135,13 +135,23 @@ final class TouchQueue: Sendable {
         if setsTimer { afterPause { [weak self] in self?.pauseEnded() } }
         for (recaller, ids, extendsTTL) in round {
             let envelope = recaller.touch(ids, atNanoseconds: clock.wallNanoseconds())
-            propose(CommandCodec.encode(envelope)) { [weak self] isApplied in
-                if !isApplied {
-                    self?.recordDrop(of: ids.count, extendsTTL: extendsTTL, because: "the cluster did not confirm them")
+            propose(CommandCodec.encode(envelope)) { [weak self] result in
+                let missing = ids.count - Self.appliedCount(of: result)
+                if missing > 0 {
+                    self?.recordDrop(of: missing, extendsTTL: extendsTTL, because: "the cluster did not confirm them")
                 }
                 self?.update { $0.commandsInFlight -= 1 }
             }
         }
+    }
+
+    /// Apply refuses the touches of a key that is no longer valid, and skips memories that are gone or moving.
+    private static func appliedCount(of result: ProposalResult) -> Int {
+        // An outcome that cannot be decoded confirms nothing.
+        guard case .applied(_, let bytes) = result, case .touched(let count) = try? OutcomeCodec.decode(bytes) else {
+            return 0
+        }
+        return count
     }
 
     private func pauseEnded() {
