@@ -49,9 +49,9 @@ import Testing
             #expect(nodes[2].text.contains("node 1 is the leader of term"))
 
             try setDisk(3, hangs: true, fixture)
+            try await check("fails 'too few voters of the new' mneme cluster remove 2", through: 2, fixture)
             try await check(
                 """
-                fails 'too few voters of the new configuration' mneme cluster remove 2
                 soon fails 'degraded: node 3 is not completing writes to its log' mneme cluster status --check
                 fails 'node 3 is not completing' mneme cluster remove 2 --timeout 3
                 says 'mneme_cluster_failures_tolerated.* 0' get /metrics

@@ -86,6 +86,54 @@ import Testing
         #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node, nonce: 2) == nil)
     }
 
+    /// Returns a leader that holds the removal of node 2, whose probe only node 2 has stored.
+    private func probingLeader() -> CoreDriver {
+        var options = options
+        options.probesVoters = true
+        var node = CoreDriver(voters: [1, 2, 3], options: options)
+        node.lead()
+        for id: UInt64 in [2, 3] {
+            node.receive(.appendReply(AppendReply(result: .matched(LogIndex(1)))), from: id, term: 1)
+        }
+        #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node) == nil)
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), from: 2, term: 1)
+        #expect(!node.core.configuration.isJoint)
+        return node
+    }
+
+    @Test func `voters change only when the new ones have stored an entry after the request`() {
+        var node = probingLeader()
+        #expect(propose(MembershipChange(remove: [NodeID(3)]), to: &node, nonce: 2) == .changeUnderWay)
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), from: 3, term: 1)
+        #expect(node.core.configuration.voters == [NodeID(1), NodeID(3)])
+    }
+
+    @Test func `a held change is refused for good when a needed voter is late`() {
+        var node = probingLeader()
+        for _ in 0..<options.electionTimeoutTicks {
+            for id: UInt64 in [2, 3] { node.receive(.heartbeatReply(HeartbeatReply(round: 0)), from: id, term: 1) }
+            node.tick()
+        }
+        #expect(node.proposalsRefused.map(\.reason) == [.quorumUnreachable])
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), from: 3, term: 1)
+        #expect(node.core.configuration.voters.count == 3)
+    }
+
+    @Test func `a held change does not outlast the leadership`() {
+        var node = probingLeader()
+        node.receive(.heartbeatReply(HeartbeatReply(round: 0)), from: 3, term: 2)
+        #expect(node.core.voterProbe == nil)
+    }
+
+    @Test func `a voter with a full disk is reported, and a change may not make writes depend on it`() {
+        var node = leader()
+        node.receive(.heartbeatReply(HeartbeatReply(round: 0, storageIsLow: true)), from: 3, term: 1)
+        #expect(node.core.stalledMembers == [StalledMember(id: NodeID(3), cause: .space)])
+        #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node) == .quorumUnreachable)
+        node.receive(.heartbeatReply(HeartbeatReply(round: 0, storageIsLow: true)), from: 2, term: 1)
+        #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node, nonce: 2) == nil)
+    }
+
     @Test func `bug 36: a lagging or unresponsive learner is not promoted`() {
         var node = leader()
         #expect(propose(MembershipChange(add: [Member(id: NodeID(4))]), to: &node) == nil)

@@ -55,6 +55,9 @@ public struct CoreOptions: Hashable, Sendable {
     /// in the rest of the protocol.
     public var preVote: Bool
     public var checkQuorum: Bool
+    /// Whether a requested change of voters waits for a `VoterProbe`, as it does in production. Safety must not depend
+    /// on it, so the model checker and half of the simulations run without it.
+    public var probesVoters = false
 
     public init(
         heartbeatTicks: Int = 1, electionTimeoutTicks: Int = 10,

@@ -38,7 +38,7 @@ extension RaftCore {
 
     /// Makes at most one automatic configuration change per tick. Promotions take precedence over metadata updates.
     mutating func tickConfiguration() {
-        guard isChangeAllowed else { return }
+        guard isChangeAllowed, voterProbe == nil else { return }
         if !promoteJoiners() { refineConfiguration() }
     }
 

@@ -108,6 +108,7 @@ extension RaftCore {
             refuseLeaderReads()
             peers.removeAll()
             transfer = nil
+            voterProbe = nil
             dropLeaderLease()
         }
         role = .follower

@@ -88,8 +88,9 @@ extension RaftCore {
     }
 
     /// Appends the configuration that results from a proposed change, or returns the reason for rejecting it.
-    mutating func appendMembershipChange(_ proposal: Proposal) -> RefusalReason? {
-        guard isChangeAllowed else { return .changeUnderWay }
+    /// - Parameter isProbed: Whether the change has already waited for its `VoterProbe`.
+    mutating func appendMembershipChange(_ proposal: Proposal, isProbed: Bool = false) -> RefusalReason? {
+        guard isChangeAllowed, voterProbe == nil else { return .changeUnderWay }
         let change: MembershipChange
         let next: Configuration
         do {
@@ -102,7 +103,13 @@ extension RaftCore {
             guard let peerIndex = indexOfPeer(id), peers[peerIndex].catchUp.isCaughtUp else { return .notCaughtUp }
         }
         guard hasWorkingQuorum(next) else { return .quorumUnreachable }
-        appendConfiguration(next, proposal: proposal.id)
+        // A cluster that is already out of disk space must remain able to replace its members.
+        guard hasStorageQuorum(next) || !hasStorageQuorum(configuration) else { return .quorumUnreachable }
+        if next.isJoint, options.probesVoters, !isProbed {
+            startVoterProbe(for: proposal, leadingTo: next)
+        } else {
+            appendConfiguration(next, proposal: proposal.id)
+        }
         return nil
     }
 

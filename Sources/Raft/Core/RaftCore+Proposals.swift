@@ -53,7 +53,7 @@ extension RaftCore {
                 reason = .transferring
             } else if proposal.kind == .membershipChange {
                 reason = appendMembershipChange(proposal)
-            } else if storageIsLow || !quorumHasStorage {
+            } else if storageIsLow || !hasStorageQuorum(configuration) {
                 reason = .diskFull
             } else if applyIsBehind || uncommitted + cost > options.uncommittedBytesMax {
                 reason = .overloaded
@@ -68,7 +68,7 @@ extension RaftCore {
 
     /// Whether a quorum of voters has enough disk space to commit new entries. Otherwise uncommitted commands would
     /// accumulate and block the next leader.
-    private var quorumHasStorage: Bool {
+    func hasStorageQuorum(_ configuration: Configuration) -> Bool {
         configuration.hasQuorum { node in
             if node == nodeID { return true }
             for peerIndex in peers.indices where peers[peerIndex].peer == node { return !peers[peerIndex].storageIsLow }

@@ -11,6 +11,9 @@ public enum Stall: UInt8, Sendable, CaseIterable {
     case apply = 2
     /// It needs a snapshot, or stores entries that much later than the leader appends them, and is not still joining.
     case replication = 3
+    /// It is a follower whose disk is too full for commands. This is only reported, because it still stores the entries
+    /// of elections and membership changes.
+    case space = 4
 }
 
 /// A member that responds but is not working.
@@ -153,7 +156,8 @@ extension RaftCore {
     public var stalledMembers: [StalledMember] {
         var stalled = ownStall.map { [StalledMember(id: nodeID, cause: $0)] } ?? []
         for peerIndex in peers.indices where peers[peerIndex].departure == nil && !isSilent(peerAt: peerIndex) {
-            guard let cause = stall(ofPeerAt: peerIndex) else { continue }
+            let shortage: Stall? = peers[peerIndex].storageIsLow ? .space : nil
+            guard let cause = stall(ofPeerAt: peerIndex) ?? shortage else { continue }
             stalled.append(StalledMember(id: peers[peerIndex].peer, cause: cause))
         }
         return stalled

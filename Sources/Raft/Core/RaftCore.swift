@@ -79,6 +79,7 @@ public struct RaftCore: Sendable {
     /// The forwarded proposals seen in this term, by origin.
     package internal(set) var seenProposals: [SeenProposals] = []
     package internal(set) var transfer: Transfer?
+    var voterProbe: VoterProbe?
     /// The earliest tick for the next automatic leadership transfer.
     var nextHandoverTicks: UInt64 = 0
     var handoverFailures = 0
@@ -194,6 +195,7 @@ public struct RaftCore: Sendable {
     /// Runs the leader's part of a step. The node may step down partway through.
     private mutating func lead() {
         if commitCheckNeeded { advanceLeaderCommit() }
+        advanceVoterProbe()
         advanceMembership()
         guard role == .leader else { return }
         if transfer != nil { advanceTransfer() }

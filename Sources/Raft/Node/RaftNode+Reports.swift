@@ -39,6 +39,7 @@ extension Stall {
         case .log: "is not completing writes to its log"
         case .apply: "is not applying entries to its database in time"
         case .replication: "is behind the leader's log"
+        case .space: "is out of disk space"
         }
     }
 }

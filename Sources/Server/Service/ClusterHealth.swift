@@ -28,7 +28,7 @@ public struct ClusterHealth: Hashable, Sendable {
     /// A member that responds to the leader, but does not store or apply entries in time.
     public struct Stalled: Hashable, Sendable {
         public var id: UInt64
-        /// `log`, `apply` or `replication`.
+        /// `log`, `apply`, `replication` or `space`.
         public var cause: String
         /// The words that follow the node's name in the summary.
         public var symptom: String

@@ -58,6 +58,13 @@ struct ClusterHealthTests {
         }
     }
 
+    @Test func `full disks make a cluster unavailable for writes, but leave its nodes ready for reads`() {
+        var state = state(stalled: [2: .space, 3: .space])
+        state.ownStall = .space
+        #expect(state.health.state == .unavailable)
+        #expect(state.unreadiness == nil)
+    }
+
     @Test func `followers that store entries without applying them leave the leader serving`() {
         #expect(state(stalled: [2: .apply, 3: .apply]).unreadiness == nil)
         #expect(state(stalled: [1: .apply, 2: .apply, 3: .apply]).health.state == .unavailable)

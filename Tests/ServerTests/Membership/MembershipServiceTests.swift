@@ -132,20 +132,6 @@ struct MembershipServiceTests {
         #expect(try await service(backend).change(plan, waitMilliseconds: 0).isFinished)
     }
 
-    @Test func `a removal is proposed only when a quorum of the new voters has stored the probe`() async throws {
-        let backend = ScriptedMembershipBackend(threeVoters())
-        backend.commitProbes(at: LogIndex(101))
-        let plan = MembershipPlan(remove: [3])
-        await #expect(throws: ClusterRefusal.self) { try await service(backend).change(plan, waitMilliseconds: 0) }
-        #expect(backend.proposed.isEmpty)
-
-        backend.onPause { _, state in
-            state.progress = [MembershipState.Progress(id: 2, matchIndex: 101, silentMilliseconds: 40)]
-        }
-        _ = try await service(backend).change(plan, waitMilliseconds: 0)
-        #expect(backend.proposed.count == 1)
-    }
-
     @Test func `a change that is blocked by another change fails after five seconds`() async throws {
         let joint = try threeVoters().applying(MembershipChange(remove: [NodeID(3)]))
         let backend = ScriptedMembershipBackend(joint)

@@ -12,8 +12,6 @@ final class ScriptedMembershipBackend: MembershipBackend {
         var now: UInt64 = 1_000
         var barriers: [ReadResult] = []
         var changes: [ProposalResult] = []
-        /// A change must go on without its probe.
-        var probe = ProposalResult.refused(.diskFull)
         var proposed: [MembershipChange] = []
         var transfers: [NodeID?] = []
         var pauses = 0
@@ -36,7 +34,6 @@ final class ScriptedMembershipBackend: MembershipBackend {
     /// Queues the results of the next calls. Once a queue is empty, barriers succeed and changes are applied at once.
     func queueBarrierResults(_ results: [ReadResult]) { state.withLock { $0.barriers = results } }
     func queueChangeResults(_ results: [ProposalResult]) { state.withLock { $0.changes = results } }
-    func commitProbes(at index: LogIndex) { state.withLock { $0.probe = .applied(index: index, outcome: []) } }
     /// Runs `body` at every pause, with the number of the pause, starting at 1.
     func onPause(_ body: @escaping @Sendable (Int, inout MembershipState) -> Void) {
         state.withLock { $0.onPause = body }
@@ -56,8 +53,6 @@ final class ScriptedMembershipBackend: MembershipBackend {
     }
 
     var electionTimeoutMilliseconds: UInt64 { 500 }
-
-    func writeProbe(timeoutMilliseconds: Int) async -> ProposalResult { state.withLock { $0.probe } }
 
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult {
         state.withLock { state in

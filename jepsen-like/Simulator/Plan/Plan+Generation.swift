@@ -103,6 +103,7 @@ extension Plan {
         }
         cluster.core.preVote = random.next(below: 2) == 0
         cluster.core.checkQuorum = random.next(below: 4) != 0
+        cluster.core.probesVoters = seed % 4 < 2
         if random.next(below: 4) == 0, cluster.core.checkQuorum {
             cluster.core.leaderLeaseReads = true
             cluster.core.clockDriftPerThousand = 10

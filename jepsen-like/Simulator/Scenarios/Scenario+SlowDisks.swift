@@ -4,7 +4,7 @@ import Raft
 extension Scenario {
     static let slowDisks =
         [3, 5].flatMap { [allSlow(nodes: $0), slowElection(nodes: $0), slowVoters(nodes: $0)] } + [
-            impatientVoter, slowApply, hungMembers, hungSpare, slowFavourite, relapsingFavourite,
+            impatientVoter, slowApply, hungMembers, hungSpare, fullSpare, slowFavourite, relapsingFavourite,
         ]
 
     /// Gives a cluster the timeouts of a real one, and a log that is not compacted meanwhile.
@@ -13,6 +13,7 @@ extension Scenario {
             options.nodeCount = nodes
             options.core.heartbeatTicks = 5
             options.core.electionTimeoutTicks = 50
+            options.core.probesVoters = true
             options.node.checkpointBytes = 1 << 20
             options.log.segmentBytes = 256 << 10
             options.network.isOrdered = true
@@ -135,14 +136,12 @@ extension Scenario {
     ) { fixture in
         let leader = try fixture.leader()
         let followers = fixture.others(than: leader)
+        let removal = MembershipChange(remove: [followers[1]])
         fixture.cluster.stall(followers[0], .log, forNanoseconds: 600_000_000_000)
-        // A task that the log had already begun could still take the write along.
-        fixture.advance(timeouts: 1)
-        fixture.write(on: leader)
-        for timeouts in [2.0, 20] {
+        for timeouts in [1.0, 2, 20] {
             fixture.advance(timeouts: timeouts)
-            guard fixture.change(MembershipChange(remove: [followers[1]]), on: leader)?.voters.count == 3 else {
-                return fixture.recordFinding(.liveness, "\(leader) accepts the removal of the only sound follower")
+            guard fixture.result(of: removal, on: followers[1]) == .refused(.quorumUnreachable) else {
+                return fixture.recordFinding(.liveness, "the removal of the only sound follower is not refused in time")
             }
         }
         if fixture.change(MembershipChange(remove: [followers[0]]), on: leader)?.members.count != 2 {
@@ -150,6 +149,23 @@ extension Scenario {
         }
         fixture.expectProgress(on: [leader], seconds: 1)
     }
+
+    private static let fullSpare = Scenario(
+        name: "full-spare", purpose: "a voter with a full disk is reported, and no removal makes writes depend on it",
+        prepare: {
+            realTimeouts()(&$0)
+            $0.log.storageLowBytes = 1 << 20
+        },
+        play: { fixture in
+            let leader = try fixture.leader()
+            let followers = fixture.others(than: leader)
+            fixture.cluster.node(followers[0]).disk.fill(leavingBytes: 512 << 10)
+            fixture.advance(timeouts: 5)
+            fixture.expectStalled([StalledMember(id: followers[0], cause: .space)])
+            if fixture.change(MembershipChange(remove: [followers[1]]), on: leader)?.voters.count != 3 {
+                fixture.recordFinding(.liveness, "\(leader) accepts the removal of the only follower with disk space")
+            }
+        })
 
     private static let slowFavourite = Scenario(
         name: "slow-favourite", purpose: "the preferred voter leads again only when its disk is fast again",

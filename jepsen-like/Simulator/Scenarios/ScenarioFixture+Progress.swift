@@ -1,4 +1,5 @@
 import Raft
+import Synchronization
 
 /// Lasting faults, and the checks of progress and of reported health.
 extension ScenarioFixture {
@@ -18,6 +19,16 @@ extension ScenarioFixture {
         cluster.raft(node)?.changeMembership(change, timeoutNanoseconds: electionTimeout) { _ in }
         advance(timeouts: 1)
         return cluster.status(node)?.configuration
+    }
+
+    /// Requests a change, and returns its result after two election timeouts.
+    func result(of change: MembershipChange, on node: NodeID) -> ProposalResult? {
+        let result = Mutex<ProposalResult?>(nil)
+        cluster.raft(node)?.changeMembership(change, timeoutNanoseconds: 2 * electionTimeout) { outcome in
+            result.withLock { $0 = outcome }
+        }
+        advance(timeouts: 2)
+        return result.withLock { $0 }
     }
 
     /// Gives the leader the highest priority, and returns it.

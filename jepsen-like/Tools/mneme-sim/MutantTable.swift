@@ -95,12 +95,15 @@ extension MutantCase {
         MutantCase(172, .scenario("slow-election"), ["elections"]),
         MutantCase(173, .scenario("slow-voters"), ["elections"]),
         MutantCase(174, .scenario("hung-members"), ["as stalled"]),
-        MutantCase(175, .scenario("hung-spare"), ["accepts the removal"]),
+        MutantCase(175, .scenario("hung-spare"), ["is not refused"]),
         MutantCase(176, .scenario("slow-favourite"), ["elections"]),
         MutantCase(177, .scenario("relapsing-favourite"), ["elections"]),
         MutantCase(178, .scenario("slow-apply"), ["elections", "writes succeed"]),
         MutantCase(179, .scenario("narrow-link"), ["counts as working"]),
         MutantCase(180, .scenario("impatient-voter"), ["elections"]),
+        MutantCase(181, .scenario("hung-spare"), ["is not refused"]),
+        MutantCase(182, .scenario("full-spare"), ["accepts the removal"]),
+        MutantCase(183, .scenario("full-spare"), ["as stalled"]),
     ]
 }
 #endif

@@ -289,7 +289,7 @@ private enum Shapes {
         "zone_warning?": .text.orNull.described("Set if the loss of one zone would leave no majority."),
         "not_ready_reason": .text.orNull,
         "busy?": .flag.described("Whether only a backlog keeps this node from being ready."),
-        "stalled?": .list(["id": .count, "cause": .text.described("`log`, `apply` or `replication`.")]),
+        "stalled?": .list(["id": .count, "cause": .text.described("`log`, `apply`, `replication` or `space`.")]),
         "own_stall?": .text.orNull.described("The cause, if this node is stalled."),
     ]).named("ClusterHealth")
 

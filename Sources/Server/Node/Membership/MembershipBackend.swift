@@ -11,8 +11,6 @@ protocol MembershipBackend: Sendable {
     /// Waits until this node has applied every entry that was committed before the call.
     func barrier(timeoutMilliseconds: Int) async -> ReadResult
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult
-    /// Proposes a command without effect.
-    func writeProbe(timeoutMilliseconds: Int) async -> ProposalResult
     func transfer(to target: NodeID?)
     func nowMilliseconds() -> UInt64
     /// Sleeps between two polls. A cancelled task may return early.
@@ -46,19 +44,6 @@ struct NodeMembershipBackend: MembershipBackend {
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult {
         await withCheckedContinuation { continuation in
             node.changeMembership(change, timeoutNanoseconds: Self.nanoseconds(timeoutMilliseconds)) {
-                continuation.resume(returning: $0)
-            }
-        }
-    }
-
-    func writeProbe(timeoutMilliseconds: Int) async -> ProposalResult {
-        // Every release applies a touch, and needs no key for it.
-        let now = store.applied().logTimeNanoseconds
-        let touch = TouchCommand(
-            ids: [], at: Timestamp.text(nanoseconds: now), atNanoseconds: now, shortStepSeconds: 0, midStepSeconds: 0)
-        let command = CommandCodec.encode(CommandEnvelope(timeNanoseconds: now, command: .touch(touch)))
-        return await withCheckedContinuation { continuation in
-            node.propose(command, timeoutNanoseconds: Self.nanoseconds(timeoutMilliseconds)) {
                 continuation.resume(returning: $0)
             }
         }

@@ -14,7 +14,7 @@ struct MembershipService: ClusterService {
     private static let decisionMilliseconds: UInt64 = 10_000
     /// How long a change is retried after a transient refusal, such as during an election or another change.
     private static let retryMilliseconds: UInt64 = 5_000
-    /// How long a change waits for a voter that is late. By then the voter is stalled, and the refusal can name it.
+    /// How long a change waits for a voter that is late, so that the refusal can name one that has stalled meanwhile.
     private static let lateVoterMilliseconds: UInt64 = 8_000
     /// How often an unsuccessful leadership transfer is requested again. It is longer than a typical election.
     private static let transferRepeatMilliseconds: UInt64 = 1_500
@@ -48,10 +48,9 @@ struct MembershipService: ClusterService {
     private func commit(
         _ plan: MembershipPlan, begun: UInt64
     ) async throws(ClusterRefusal) -> (ResolvedPlan, index: UInt64?) {
-        var deadline = begun + Self.decisionMilliseconds
+        // The leader may first wait for late voters (`VoterProbe`).
+        let deadline = begun + Self.decisionMilliseconds + 2 * backend.electionTimeoutMilliseconds
         let retryUntil = begun + Self.retryMilliseconds
-        var hasProbed = false
-        var probe: LogIndex?
         while true {
             try await catchUp(deadline: deadline, retryUntil: retryUntil)
             let configuration = await backend.membershipState().configuration
@@ -62,19 +61,13 @@ struct MembershipService: ClusterService {
                 guard problem == .changeUnderWay else { throw .conflict(problem.description) }
                 refusal = .changeUnderWay
             } else {
-                if !hasProbed {
-                    hasProbed = true
-                    let start = backend.nowMilliseconds()
-                    probe = await probeDisks(before: resolved.change)
-                    deadline += backend.nowMilliseconds() - start
-                }
-                switch await propose(resolved.change, after: probe, deadline: deadline) {
+                switch await backend.change(resolved.change, timeoutMilliseconds: remaining(deadline)) {
                 case .applied(let index, _): return (resolved, index.rawValue)
                 case .refused(let reason): refusal = reason
                 case .unknown:
                     throw .outcomeUnknown(
                         """
-                        the change was proposed but not confirmed as committed within \(Self.decisionMilliseconds) ms; \
+                        the change was proposed but not confirmed as committed within \(deadline - begun) ms; \
                         check the member list before retrying
                         """
                     )
@@ -89,41 +82,6 @@ struct MembershipService: ClusterService {
             }
             await backend.pause()
         }
-    }
-
-    /// On the leader, a change needs a quorum that has stored the probe, however few ticks the core has counted since.
-    private func propose(_ change: MembershipChange, after probe: LogIndex?, deadline: UInt64) async -> ProposalResult {
-        if let probe, await isStored(probe, byQuorumAfter: change) == false { return .refused(.quorumUnreachable) }
-        return await backend.change(change, timeoutMilliseconds: remaining(deadline))
-    }
-
-    /// Gives the members an entry to store, because the leader cannot tell that an idle one has a hung disk. Returns its
-    /// index when a quorum of the new voters has it, or when the leader would count those that lack it as late.
-    private func probeDisks(before change: MembershipChange) async -> LogIndex? {
-        let state = await backend.membershipState()
-        // The leader refuses an invalid change.
-        guard let next = try? state.configuration.applying(change) else { return nil }
-        guard next.voters != state.configuration.voters, state.hasWorkingQuorum(after: change) else { return nil }
-        let start = backend.nowMilliseconds()
-        // A failed probe must not prevent a change, which may replace the disks that are too full for it.
-        let result = await backend.writeProbe(timeoutMilliseconds: Int(Self.retryMilliseconds))
-        guard case .applied(let index, _) = result else { return nil }
-        // The leader allows an election timeout or three log writes. Its ticks may lag behind this clock.
-        let now = backend.nowMilliseconds()
-        let end = now + max(backend.electionTimeoutMilliseconds * 3 / 2, 3 * (now - start))
-        while backend.nowMilliseconds() < end, !Task.isCancelled, await isStored(index, byQuorumAfter: change) != true {
-            await backend.pause()
-        }
-        return index
-    }
-
-    /// Returns nil on a follower, which does not know what the others have stored.
-    private func isStored(_ index: LogIndex, byQuorumAfter change: MembershipChange) async -> Bool? {
-        let state = await backend.membershipState()
-        // The leader refuses an invalid change.
-        guard state.leaderID == nodeID, let next = try? state.configuration.applying(change) else { return nil }
-        let stored = state.progress.filter { $0.matchIndex >= index.rawValue }.map(\.id)
-        return next.hasQuorum { $0.rawValue == nodeID || stored.contains($0.rawValue) }
     }
 
     private func catchUp(deadline: UInt64, retryUntil: UInt64) async throws(ClusterRefusal) {
@@ -246,7 +204,8 @@ struct MembershipService: ClusterService {
     }
 
     static func clusterRefusal(_ reason: RefusalReason, faults: [String] = []) -> ClusterRefusal {
-        switch reason {
+        let causes = faults.isEmpty ? ["the leader's member list shows which of them lag"] : faults
+        return switch reason {
         case .noLeader, .notLeader: .unavailable("no leader is known, so the change cannot be made")
         case .transferring: .unavailable("a leadership transfer is in progress; retry shortly")
         case .overloaded: .unavailable("too many writes are waiting for the log")
@@ -256,7 +215,7 @@ struct MembershipService: ClusterService {
             .unavailable(
                 """
                 too few voters of the new configuration are responding and storing entries, so the change would make \
-                the cluster unavailable; \(faults.map { $0 + "; " }.joined())bring them back first, or make a smaller change
+                the cluster unavailable; \(causes.joined(separator: "; ")); bring them back first, or make a smaller change
                 """
             )
         case .changeUnderWay:

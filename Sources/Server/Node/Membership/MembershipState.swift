@@ -38,8 +38,11 @@ struct MembershipState: Hashable, Sendable {
 
     /// Why this node cannot serve clients, as far as the members' states tell.
     var unreadiness: Unreadiness? {
-        if availability.state == .unavailable { return .noLeader }
-        return ownStall == nil ? nil : .catchingUp
+        // Reads need no disk space.
+        var forReads = self
+        forReads.stalled.removeAll { $0.cause == .space }
+        if forReads.availability.state == .unavailable { return .noLeader }
+        return ownStall == nil || ownStall == .space ? nil : .catchingUp
     }
 
     var health: ClusterHealth {

@@ -293,6 +293,18 @@ public struct Mutant: Sendable, CustomStringConvertible {
             number: 180, name: "preVotesWhileVoting",
             fault: "a pre-vote is granted while a vote is being written",
             precedent: "two fast nodes with slow voters"),
+        Mutant(
+            number: 181, name: "changesBeforeStoring",
+            fault: "voters change before the new ones have stored the probe",
+            precedent: "a removal just after a disk began to hang"),
+        Mutant(
+            number: 182, name: "changesBesideFullVoter",
+            fault: "a membership change relies on a voter whose disk is full",
+            precedent: "a sound follower removed beside a full one"),
+        Mutant(
+            number: 183, name: "hidesFullVoter",
+            fault: "a voter whose disk is full is reported as working",
+            precedent: "a healthy status while writes were refused"),
     ]
 }
 
@@ -366,6 +378,9 @@ extension Mutant {
     public static var handsOverToEqual: Bool { chosen == 178 }
     public static var countsVoterBehind: Bool { chosen == 179 }
     public static var preVotesWhileVoting: Bool { chosen == 180 }
+    public static var changesBeforeStoring: Bool { chosen == 181 }
+    public static var changesBesideFullVoter: Bool { chosen == 182 }
+    public static var hidesFullVoter: Bool { chosen == 183 }
     /// Enables the part of the store mutants M62 and M63 (`StoreMutant`) that runs before a command enters the log.
     public static var goesByOwnClock: Bool { chosen == 62 || chosen == 63 }
 }
