@@ -61,6 +61,18 @@ import Testing
         #expect(!test.store.hasOpenTransaction)
     }
 
+    @Test func `the end of a background checkpoint ends the open transaction`() async throws {
+        test.options.walCheckpointBytes = 1 << 20
+        try test.reopen()
+        let writer = try #require(test.store.writerForTests)
+        try writer.reorganize("CREATE TABLE ballast AS SELECT zeroblob(1200000)")
+        try writer.checkpointIfDue()
+        for _ in 0..<3_000 where !writer.isCommitDue { try await Task.sleep(for: .milliseconds(10)) }
+        try applyLeavingOpen(.store(storing("a")))
+        #expect(!test.store.hasOpenTransaction)
+        #expect(writer.durableIndex == test.store.applied().index)
+    }
+
     @Test func `a checkpoint and a snapshot include the entries of an open transaction`() throws {
         try applyLeavingOpen(.store(storing("a")))
         #expect(try test.store.checkpoint().index == test.store.applied().index)

@@ -40,7 +40,7 @@ extension MemoryStore {
                 let titleChanges = context.titleChanges.take() ?? []
                 // Vectors reach the recall index only with a commit.
                 let isWanted = writerLock.recordBatch(context.written) || light.contains(where: \.storesVectors)
-                if !isWanted, canStayOpen, !writer.isTransactionLarge,
+                if !isWanted, canStayOpen, !writer.isCommitDue,
                     uncommitted.count + outcomes.count < options.openEntriesMax
                 {
                     uncommitted += batch.prefix(outcomes.count)

@@ -72,8 +72,9 @@ final class Writer {
     /// Whether a transaction is open. SQLite rolls back automatically after some errors (disk full, I/O).
     var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }
 
-    /// Whether the open transaction has grown large enough that it should be committed, to bound a reader's wait.
-    var isTransactionLarge: Bool { context.workBytes - workBytesAtBegin >= checkpointBytes / 32 }
+    /// Whether the open transaction should end. Its size bounds a reader's wait. After a background checkpoint, it also
+    /// bounds the remainder that the apply queue has to copy.
+    var isCommitDue: Bool { context.workBytes - workBytesAtBegin >= checkpointBytes / 32 || background.isFinished }
 
     /// Applies entries in the open transaction, beginning one if necessary, and leaves it open.
     /// - Parameter decoded: the commands of the leading entries, if the caller has already decoded them.
