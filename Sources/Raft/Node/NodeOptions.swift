@@ -20,7 +20,8 @@ public struct NodeOptions: Sendable {
     public var applyLingerNanosecondsPerWaiter: UInt64 = 50_000
     public var applyLingerNanosecondsMax: UInt64 = 4_000_000
     public var applyLingerCountMax = 128
-    /// Whether work for which no client waits may be held until the next tick (`UnawaitedWork`).
+    /// Whether work for which no client waits may be held until the next tick (`UnawaitedWork`), and a busy
+    /// leader may gather proposals for as long.
     public var holdsUnawaitedWork = false
     /// A transaction that the state machine leaves open, and that no reader needs, is ended after this long.
     public var openTransactionNanosecondsMax: UInt64 = 100_000_000

@@ -68,6 +68,9 @@ public final class RaftNode: @unchecked Sendable {
     private var applyWork: [Applier.Work] = []
     /// Nil if no work is held back.
     private var unawaited: UnawaitedWork?
+    /// The local and the forwarded proposals that wait while `isGathering`.
+    private var proposals: [Proposal] = []
+    private var forwards: [Input] = []
     private var stopped = false
     private var idleTicks = 0
     /// Identifies the valid tick timer, because a slow one cannot be cancelled.
@@ -220,15 +223,31 @@ public final class RaftNode: @unchecked Sendable {
         // Read the clock after taking the batch, so that every leader lease read was requested before this time.
         if core.options.leaderLeaseReads { inputs.append(.clock(nanoseconds: clock.monotonicNanoseconds())) }
         for event in batch.events { handle(event) }
-        if !batch.proposals.isEmpty { inputs.append(.propose(batch.proposals)) }
         for read in batch.reads { inputs.append(.read(read)) }
         for read in batch.leaderLeaseReads { inputs.append(.leaderLeaseRead(read)) }
-        stepCore()
+        proposals += batch.proposals
+        // An acknowledgement among the inputs may end the gathering.
+        if isGathering { stepCore() }
+        if !isGathering || batch.events.contains(where: \.isTick) { stepWithProposals() }
         recordLeaderContact()
-        // Record the term before flushing, so that no result can arrive first.
-        if !batch.proposals.isEmpty { waiters.markSubmitted(batch.proposals, term: core.currentTerm) }
         flush()
         resumeTicks(after: batch)
+    }
+
+    /// Whether the leader has several uncommitted entries. Further proposals then wait, at most for the next tick, so that
+    /// they share one sync and one exchange of messages on every node.
+    private var isGathering: Bool {
+        guard unawaited != nil, core.role == .leader, core.configuration.voters.count > 1 else { return false }
+        return core.commit.next < core.log.lastIndex
+    }
+
+    private func stepWithProposals() {
+        let proposals = exchange(&proposals, with: [])
+        inputs += exchange(&forwards, with: [])
+        if !proposals.isEmpty { inputs.append(.propose(proposals)) }
+        stepCore()
+        // Record the term before flushing, so that no result can arrive first.
+        if !proposals.isEmpty { waiters.markSubmitted(proposals, term: core.currentTerm) }
     }
 
     private func handle(_ event: NodeEvent) {
@@ -255,7 +274,7 @@ public final class RaftNode: @unchecked Sendable {
     }
 
     private func receive(_ message: RaftMessage) {
-        inputs.append(.message(message))
+        if case .forward = message.body { forwards.append(.message(message)) } else { inputs.append(.message(message)) }
         switch message.body {
         case .snapshotChunk(let chunk):
             stepCore()

@@ -37,6 +37,25 @@ import Testing
         #expect(try appliedCount(on: follower) == 100)
     }
 
+    @Test func `a leader with uncommitted entries gathers proposals, but not beyond the next tick`() throws {
+        var appendCount = 0
+        var sent = Set<LogIndex>()
+        let receiver = NodeID(follower)
+        fixture.onSend = { message in
+            guard message.to == receiver, case .append(let request) = message.body else { return }
+            appendCount += 1
+            sent.formUnion(request.entries.map(\.index))
+        }
+        for id in UInt64(1)...3 where id != leader { try fixture.node(id).stop {} }
+        for _ in 0..<8 {
+            try fixture.node(leader).propose([1, 2, 3], timeoutNanoseconds: 1_000_000_000) { _ in }
+            fixture.run(1)
+        }
+        fixture.run(10)
+        #expect(sent.count == 8)
+        #expect(appendCount <= 4)
+    }
+
     @Test func `an occasional write is applied everywhere at once`() throws {
         for count in 1...5 {
             try write(on: leader)
