@@ -57,14 +57,10 @@ import Testing
     }
 
     @Test func `a touch that extends a TTL does not wait`() throws {
-        let cases: [(Tier, Int, Int64, Bool)] = [
-            (.short, 60, 0, true), (.short, 7_200, 4, false), (.mid, 7_200, 0, true), (.mid, 500_000, 3, false),
-            (.mid, 500_000, 4, true),
-        ]
-        for (tier, seconds, accesses, extends) in cases {
+        for (tier, seconds, extends) in [(Tier.short, 60, true), (.short, 7_200, false), (.mid, 7_200, true)] {
             let memory = Memory(
                 id: "c", tier: tier, namespace: "n", title: "t", content: "c", tags: [], priority: 5, confidence: 1,
-                source: "api", accessCount: accesses, createdAt: "", updatedAt: "", lastAccessedAt: nil,
+                source: "api", accessCount: 0, createdAt: "", updatedAt: "", lastAccessedAt: nil,
                 expiresAt: Timestamp.text(nanoseconds: Int64(seconds) * 1_000_000_000), metadata: "{}", version: 1)
             #expect(RecallCaller.extendsTTL(ofAny: [memory], atNanoseconds: 0) == extends)
         }
@@ -81,12 +77,12 @@ import Testing
         (ProposalResult.refused(.noLeader), 6), (.touched(1), 3),
         (.applied(index: LogIndex(1), outcome: OutcomeCodec.encode(.notFound)), 6),
     ])
-    func `lost touches are counted, and the first that extends a TTL is logged`(result: ProposalResult, lost: Int) {
+    func `lost touches are counted, and the first is logged`(result: ProposalResult, lost: Int) {
         let logger = Logger(label: "test") { _ in WarningCounter(recorder: recorder) }
         let failing = TouchQueue(clock: ManualClock(), logger: logger) { _, done in done(result) }
-        for (mayWait, warnings) in [(true, 0), (false, 1), (false, 1)] {
+        for mayWait in [true, false, false] {
             failing.add(["a", "b"], by: RecallCaller(), mayWait: mayWait)
-            #expect(recorder.warnings.withLock { $0 } == warnings)
+            #expect(recorder.warnings.withLock { $0 } == 1)
         }
         #expect(failing.droppedCount == lost)
     }

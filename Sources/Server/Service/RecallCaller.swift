@@ -16,11 +16,10 @@ public struct RecallCaller: Hashable, Sendable {
         self.credential = credential
     }
 
-    /// Whether a touch at this time may postpone or remove the expiry of one of the memories.
+    /// Whether a touch at this time may set a later expiry for one of the memories.
     public static func extendsTTL(ofAny memories: [Memory], atNanoseconds now: Int64) -> Bool {
         memories.contains { memory in
             guard let expiry = memory.expiresAt, memory.tier != .long else { return false }
-            if memory.tier == .mid, memory.accessCount == TouchRule.promotionAccessCount - 1 { return true }
             let step = memory.tier == .short ? shortStepSeconds : midStepSeconds
             return Timestamp.parse(expiry) ?? .min < Timestamp.adding(seconds: step, to: now)
         }

@@ -10,21 +10,19 @@ import Synchronization
 ///
 /// One round of commands is in flight at a time, and new touches wait for the next round. The queue is bounded and
 /// never delays a response. It does not retry, because a duplicate would make the count wrong. It counts the touches that
-/// it drops, and warns if they may have extended a TTL.
+/// it drops, and warns, because each access counts toward the promotion that removes a TTL.
 ///
 /// Each round costs every node a sync and usually a commit. After a burst of rounds, touches that may wait therefore
 /// gather for a round every 100 ms.
 final class TouchQueue: Sendable {
     /// Proposes a command, and reports its result.
     typealias Propose = @Sendable ([UInt8], @escaping @Sendable (ProposalResult) -> Void) -> Void
-    private typealias Round = [(recaller: RecallCaller, ids: [String], extendsTTL: Bool)]
+    private typealias Round = [(recaller: RecallCaller, ids: [String])]
 
     private struct State {
         var waiting: [RecallCaller: [String]] = [:]
         /// The keys of `waiting`, in round-robin order.
         var order: [RecallCaller] = []
-        /// The keys of `waiting` that have a touch which may extend a TTL.
-        var extending: Set<RecallCaller> = []
         var idCount = 0
         var droppedCount = 0
         var nextWarningNanoseconds: UInt64 = 0
@@ -49,14 +47,11 @@ final class TouchQueue: Sendable {
                 let all = waiting.removeValue(forKey: recaller) ?? []
                 let ids = Array(all.prefix(TouchQueue.idsPerCommandMax))
                 idCount -= ids.count
-                let extendsTTL = extending.contains(recaller)
                 if ids.count < all.count {
                     waiting[recaller] = Array(all.dropFirst(ids.count))
                     order.append(recaller)
-                } else {
-                    extending.remove(recaller)
                 }
-                return (recaller, ids, extendsTTL)
+                return (recaller, ids)
             }
         }
     }
@@ -99,18 +94,16 @@ final class TouchQueue: Sendable {
             if held == 0 { state.order.append(recaller) }
             state.waiting[recaller, default: []].append(contentsOf: taken)
             state.idCount += taken.count
-            guard !mayWait else { return }
-            state.isUrgent = true
-            state.extending.insert(recaller)
+            if !mayWait { state.isUrgent = true }
         }
-        if excess > 0 { recordDrop(of: excess, extendsTTL: !mayWait, because: "too many are waiting") }
+        if excess > 0 { recordDrop(of: excess, because: "too many are waiting") }
     }
 
-    private func recordDrop(of count: Int, extendsTTL: Bool, because reason: String) {
+    private func recordDrop(of count: Int, because reason: String) {
         let now = clock.monotonicNanoseconds()
         let warns = state.withLock { state in
             state.droppedCount += count
-            guard extendsTTL, now >= state.nextWarningNanoseconds else { return false }
+            guard now >= state.nextWarningNanoseconds else { return false }
             state.nextWarningNanoseconds = now + Self.warningPauseNanoseconds
             return true
         }
@@ -133,13 +126,11 @@ final class TouchQueue: Sendable {
             return (round, state.recentRounds > 0 && !exchange(&state.isTimerSet, with: true))
         }
         if setsTimer { afterPause { [weak self] in self?.pauseEnded() } }
-        for (recaller, ids, extendsTTL) in round {
+        for (recaller, ids) in round {
             let envelope = recaller.touch(ids, atNanoseconds: clock.wallNanoseconds())
             propose(CommandCodec.encode(envelope)) { [weak self] result in
                 let missing = ids.count - Self.appliedCount(of: result)
-                if missing > 0 {
-                    self?.recordDrop(of: missing, extendsTTL: extendsTTL, because: "the cluster did not confirm them")
-                }
+                if missing > 0 { self?.recordDrop(of: missing, because: "the cluster did not confirm them") }
                 self?.update { $0.commandsInFlight -= 1 }
             }
         }

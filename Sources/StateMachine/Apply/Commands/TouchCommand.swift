@@ -162,9 +162,9 @@ struct TouchedColumns: Hashable {
 
 /// Computes the effect of a recall on one row (access count, TTL extension, promotion, priority), without database
 /// access.
-package enum TouchRule {
+enum TouchRule {
     static let accessCountMax: Int64 = 1_000_000
-    package static let promotionAccessCount: Int64 = 5
+    static let promotionAccessCount: Int64 = 5
     static let priorityBumpEvery: Int64 = 10
 
     /// - Parameters:
