@@ -108,9 +108,10 @@ import Testing
         #expect(node.core.configuration.voters == [NodeID(1), NodeID(3)])
     }
 
-    @Test func `a held change is refused for good when a needed voter is late`() {
+    @Test func `a held change is refused for good when a needed voter has stalled`() {
         var node = probingLeader()
-        for _ in 0..<options.electionTimeoutTicks {
+        for _ in 0..<options.stallTicks {
+            #expect(node.proposalsRefused.isEmpty)
             for id: UInt64 in [2, 3] { node.receive(.heartbeatReply(HeartbeatReply(round: 0)), from: id, term: 1) }
             node.tick()
         }

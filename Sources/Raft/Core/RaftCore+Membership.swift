@@ -114,13 +114,11 @@ extension RaftCore {
     }
 
     /// Returns true if the working members are a quorum of `next`. A joint configuration cannot be aborted, so the leader
-    /// does not enter one that it could not complete (bug 28). A refusal costs only a retry, so a member that is late
-    /// with an entry does not count either, long before it is reported as stalled.
+    /// does not enter one that it could not complete (bug 28).
     func hasWorkingQuorum(_ next: Configuration) -> Bool {
         next.hasQuorum { node in
-            if node == nodeID { return !writeIsOverdue }
-            guard let peerIndex = indexOfPeer(node), isWorking(peerAt: peerIndex) else { return false }
-            return peers[peerIndex].storing.waitedTicks < options.electionTimeoutTicks + diskAllowanceTicks
+            if node == nodeID { return ownStall != .log }
+            return indexOfPeer(node).map { isWorking(peerAt: $0) } ?? false
         }
     }
 

@@ -70,7 +70,7 @@ extension RaftCore {
     /// accumulate and block the next leader.
     func hasStorageQuorum(_ configuration: Configuration) -> Bool {
         configuration.hasQuorum { node in
-            if node == nodeID { return true }
+            if node == nodeID { return !storageIsLow }
             for peerIndex in peers.indices where peers[peerIndex].peer == node { return !peers[peerIndex].storageIsLow }
             return true
         }

@@ -15,7 +15,7 @@ extension RaftCore {
         voterProbe = VoterProbe(proposal: proposal, next: next, index: log.lastIndex)
     }
 
-    /// Appends the held change once its probe is stored, or refuses it once too many voters are late.
+    /// Appends the held change once its probe is stored, or refuses it once too few voters are working.
     mutating func advanceVoterProbe() {
         guard let probe = voterProbe else { return }
         let isStored = probe.next.hasQuorum { node in

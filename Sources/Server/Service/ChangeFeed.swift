@@ -119,7 +119,7 @@ public final class ChangeFeed: Sendable {
 
     /// The name under which the watchers of all namespaces are listed. No namespace is empty.
     private static let everywhere = ""
-    /// The pause after a scan. Each scan makes apply commit its open transaction, which it does at this rate anyway.
+    /// The pause after a scan. Each scan makes apply commit its open transaction.
     private static let scanPause = Duration.milliseconds(100)
     private static let dueCheckPause = Duration.milliseconds(250)
     private static let quorumCheckPause = Duration.seconds(1)

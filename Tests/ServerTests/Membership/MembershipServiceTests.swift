@@ -125,7 +125,7 @@ struct MembershipServiceTests {
         #expect(backend.elapsedMilliseconds == 0)
     }
 
-    @Test func `a change waits for a voter that is late with an entry`() async throws {
+    @Test func `a change is retried while no voter is known to be at fault`() async throws {
         let backend = ScriptedMembershipBackend(threeVoters())
         backend.queueChangeResults([.refused(.quorumUnreachable), .refused(.quorumUnreachable)])
         let plan = MembershipPlan(priorities: [.init(id: 2, priority: 1)])

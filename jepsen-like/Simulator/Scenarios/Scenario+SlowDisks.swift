@@ -4,7 +4,7 @@ import Raft
 extension Scenario {
     static let slowDisks =
         [3, 5].flatMap { [allSlow(nodes: $0), slowElection(nodes: $0), slowVoters(nodes: $0)] } + [
-            impatientVoter, slowApply, hungMembers, hungSpare, fullSpare, slowFavourite, relapsingFavourite,
+            impatientVoter, slowApply, hungMembers, hungSpare, slowSpare, fullSpare, slowFavourite, relapsingFavourite,
         ]
 
     /// Gives a cluster the timeouts of a real one, and a log that is not compacted meanwhile.
@@ -138,7 +138,7 @@ extension Scenario {
         let followers = fixture.others(than: leader)
         let removal = MembershipChange(remove: [followers[1]])
         fixture.cluster.stall(followers[0], .log, forNanoseconds: 600_000_000_000)
-        for timeouts in [1.0, 2, 20] {
+        for timeouts in [1.0, 2] {
             fixture.advance(timeouts: timeouts)
             guard fixture.result(of: removal, on: followers[1]) == .refused(.quorumUnreachable) else {
                 return fixture.recordFinding(.liveness, "the removal of the only sound follower is not refused in time")
@@ -148,6 +148,21 @@ extension Scenario {
             fixture.recordFinding(.liveness, "the hung follower is not removed")
         }
         fixture.expectProgress(on: [leader], seconds: 1)
+    }
+
+    private static let slowSpare = Scenario(
+        name: "slow-spare", purpose: "slow disks delay a removal, but do not prevent it",
+        prepare: realTimeouts(nodes: 5)
+    ) { fixture in
+        let leader = try fixture.leader()
+        let followers = fixture.others(than: leader)
+        for (slow, removed) in [(followers, followers[0]), ([leader], followers[1])] {
+            fixture.slowDisks(of: slow, milliseconds: 1_100)
+            fixture.writeSteadily(on: [leader], seconds: 6)
+            guard case .applied = fixture.result(of: MembershipChange(remove: [removed]), on: leader) else {
+                return fixture.recordFinding(.liveness, "\(removed) is not removed")
+            }
+        }
     }
 
     private static let fullSpare = Scenario(

@@ -21,13 +21,13 @@ extension ScenarioFixture {
         return cluster.status(node)?.configuration
     }
 
-    /// Requests a change, and returns its result after two election timeouts.
+    /// Requests a change, and waits for its result for longer than a stall takes.
     func result(of change: MembershipChange, on node: NodeID) -> ProposalResult? {
         let result = Mutex<ProposalResult?>(nil)
-        cluster.raft(node)?.changeMembership(change, timeoutNanoseconds: 2 * electionTimeout) { outcome in
+        cluster.raft(node)?.changeMembership(change, timeoutNanoseconds: 20 * electionTimeout) { outcome in
             result.withLock { $0 = outcome }
         }
-        advance(timeouts: 2)
+        cluster.run(forNanoseconds: 20 * electionTimeout) { result.withLock { $0 != nil } }
         return result.withLock { $0 }
     }
 

@@ -130,7 +130,7 @@ final class TouchQueue: Sendable {
             let envelope = recaller.touch(ids, atNanoseconds: clock.wallNanoseconds())
             propose(CommandCodec.encode(envelope)) { [weak self] result in
                 let missing = ids.count - Self.appliedCount(of: result)
-                if missing > 0 { self?.recordDrop(of: missing, because: "the cluster did not confirm them") }
+                if missing > 0 { self?.recordDrop(of: missing, because: "they failed, or their memories are gone") }
                 self?.update { $0.commandsInFlight -= 1 }
             }
         }

@@ -14,8 +14,6 @@ struct MembershipService: ClusterService {
     private static let decisionMilliseconds: UInt64 = 10_000
     /// How long a change is retried after a transient refusal, such as during an election or another change.
     private static let retryMilliseconds: UInt64 = 5_000
-    /// How long a change waits for a voter that is late, so that the refusal can name one that has stalled meanwhile.
-    private static let lateVoterMilliseconds: UInt64 = 8_000
     /// How often an unsuccessful leadership transfer is requested again. It is longer than a typical election.
     private static let transferRepeatMilliseconds: UInt64 = 1_500
 
@@ -48,8 +46,8 @@ struct MembershipService: ClusterService {
     private func commit(
         _ plan: MembershipPlan, begun: UInt64
     ) async throws(ClusterRefusal) -> (ResolvedPlan, index: UInt64?) {
-        // The leader may first wait for late voters (`VoterProbe`).
-        let deadline = begun + Self.decisionMilliseconds + 2 * backend.electionTimeoutMilliseconds
+        // The leader may first wait until a voter counts as stalled (`VoterProbe`).
+        let deadline = begun + Self.decisionMilliseconds + 4 * backend.electionTimeoutMilliseconds
         let retryUntil = begun + Self.retryMilliseconds
         while true {
             try await catchUp(deadline: deadline, retryUntil: retryUntil)
@@ -73,10 +71,10 @@ struct MembershipService: ClusterService {
                     )
                 }
             }
-            // A voter that is late with an entry soon either stores it or is reported as stalled.
+            // A follower hears only with the next heartbeat which voter is not working.
             let state = await backend.membershipState()
             let isUnexplained = refusal == .quorumUnreachable && state.hasWorkingQuorum(after: resolved.change)
-            let end = isUnexplained ? begun + Self.lateVoterMilliseconds : retryUntil
+            let end = isUnexplained ? deadline - backend.electionTimeoutMilliseconds : retryUntil
             guard Self.isTransient(refusal) || isUnexplained, backend.nowMilliseconds() < end, !Task.isCancelled else {
                 throw Self.clusterRefusal(refusal, faults: state.health.faults)
             }
@@ -204,8 +202,7 @@ struct MembershipService: ClusterService {
     }
 
     static func clusterRefusal(_ reason: RefusalReason, faults: [String] = []) -> ClusterRefusal {
-        let causes = faults.isEmpty ? ["the leader's member list shows which of them lag"] : faults
-        return switch reason {
+        switch reason {
         case .noLeader, .notLeader: .unavailable("no leader is known, so the change cannot be made")
         case .transferring: .unavailable("a leadership transfer is in progress; retry shortly")
         case .overloaded: .unavailable("too many writes are waiting for the log")
@@ -215,7 +212,7 @@ struct MembershipService: ClusterService {
             .unavailable(
                 """
                 too few voters of the new configuration are responding and storing entries, so the change would make \
-                the cluster unavailable; \(causes.joined(separator: "; ")); bring them back first, or make a smaller change
+                the cluster unavailable; \(faults.map { $0 + "; " }.joined())bring them back first, or make a smaller change
                 """
             )
         case .changeUnderWay:
