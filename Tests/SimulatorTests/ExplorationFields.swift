@@ -51,6 +51,8 @@ extension RaftCore {
         "isFresh",
         // Always zero, because explorations leave `graceEntriesMax` at zero.
         "graceEntries",
+        // Always nil, because explorations leave `probesVoters` off.
+        "voterProbe",
         // Empty between steps, or used only by observers.
         "staged", "outbox", "ignoredMessages", "reported", "configurationNeedsReport", "reportedConfiguration",
         "removalIsReported", "stepDownReason",
