@@ -61,7 +61,7 @@ enum MutantProperty {
         "stopped itself", "is no outcome", "no leader in the core", "does not become equal", "became equal and then",
         "is not idle", "still waiting", "terms went", "still leads", "leads on", "messages for", "takes no writes",
         "takes part with an older copy", "go on in silence", "list ", "elections", "writes succeed",
-        "as stalled", "accepts the removal", "counts as working",
+        "as stalled", "accepts the removal", "is not refused", "counts as working",
     ]
 
     static let commit = ["invariant 7", "invariant 15", "invariant 16", "invariant 17", "invariant 18"]
