@@ -72,7 +72,8 @@ STEPS = [
     # Swift tests use `@testable import`, so they need the debug build.
     Step("build-tests", "scripts/swift build --build-tests", Load.BACKGROUND),
 
-    campaign("chaos", "--seconds 10"),
+    # Under the fault `overload`, five nodes need all cores to meet their deadlines.
+    campaign("chaos", "--seconds 10", Load.EXCLUSIVE),
     # `chaos` runs some of the same cases, in the default directory.
     campaign("cases", "--results .build/jepsen-cases"),
     campaign("power", "--cycles 10"),
