@@ -25,9 +25,10 @@ public struct NodeOptions: Sendable {
     public var holdsUnawaitedWork = false
     /// A transaction that the state machine leaves open, and that no reader needs, is ended after this long.
     public var openTransactionNanosecondsMax: UInt64 = 100_000_000
-    /// That time is repeated, up to `openPeriodsMax` in all, while each period applies at least this many entries. Many
-    /// writes change the same pages, which a longer transaction writes only once.
+    /// A transaction stays open for another `openTransactionNanosecondsMax` if this many entries were applied in the
+    /// last such period. Many writes change the same pages, which a longer transaction writes only once.
     public var busyEntriesMin: UInt64 = 32
+    /// The most periods of `openTransactionNanosecondsMax` for which a transaction stays open.
     public var openPeriodsMax = 10
     /// How often the node checks whether it is idle enough for state machine housekeeping. It is also the tick of an
     /// idle sole member.
