@@ -86,7 +86,7 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
     def relink(link: re.Match[str]) -> str:
         """A link to a file that the site lacks becomes that file's path in the repository."""
         target = (OUTSIDE.get(name, DOCS / name).parent / link[2]).resolve()
-        target = moved.get(target, target)
+        target = DOCS / "http-api/index.md" if link[1] == "OpenAPI document" else moved.get(target, target)
         if target.is_relative_to(DOCS):
             return f"[{link[1]}]({os.path.relpath(target, (DOCS / name).parent)}{link[3] or ''})"
         path = os.path.relpath(target, ROOT)
