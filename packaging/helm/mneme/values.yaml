@@ -116,7 +116,7 @@ extraVolumes: []
 extraVolumeMounts: []
 initContainers: []
 
-# Enough for about 70,000 vectors of the default model. See "Memory" in docs/operations/running.md.
+# Enough for a trial with a few thousand memories. For more, see "Memory" in docs/operations/running.md.
 resources:
   requests:
     cpu: 250m
