@@ -201,6 +201,42 @@ import Testing
         #expect(try Self.live(test) == ["A t old"], "a client of the peer may write the old text again")
     }
 
+    @Test(arguments: [FeatureLevel.historyFixes, FeatureLevel.facts])
+    func `a late restore does not replace an edit that was archived`(level: UInt16) throws {
+        let test = try Self.store(level: level)
+        try test.apply(.store(storing("A", title: "t", content: "old", at: 10)))
+        try test.apply(.archive(ArchiveCommand(ids: ["A"], reason: "r", at: time(20))))
+        try test.apply(.restore(RestoreCommand(id: "A", at: time(30))))
+        try test.apply(.update(UpdateCommand(id: "A", content: "new", at: time(31))))
+        try test.apply(.archive(ArchiveCommand(ids: ["A"], reason: "r", at: time(32))))
+        for restored: Int64 in [33, 34] {
+            try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: restored))], isFetched: true)
+        }
+        let archived = try test.read { reader throws(StoreError) in try reader.archivedMemory(id: "A") }
+        let isKept = level == FeatureLevel.facts
+        #expect(archived?.content == (isKept ? "new" : nil))
+        #expect(try Self.live(test).isEmpty == isKept)
+        try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: 35))])
+        #expect(try Self.live(test) == ["A t old"], "a client of the peer may write the old text again")
+    }
+
+    @Test(arguments: [FeatureLevel.historyFixes, FeatureLevel.facts])
+    func `the history keeps an archived text that a peer's edit replaces`(level: UInt16) throws {
+        let test = try Self.store(level: level)
+        try test.apply(.store(storing("A", title: "t", content: "mine", at: 10)))
+        try test.apply(.archive(ArchiveCommand(ids: ["A"], reason: "r", at: time(20))))
+        try Self.push(test, [.row(Self.row("A", "t", "theirs", at: 30))])
+        let texts = try test.read { reader throws(StoreError) in
+            var texts: [String] = []
+            try reader.database.forEachVersion(of: "A", below: Change.indexMax) { memory in
+                texts.append(memory.content)
+                return true
+            }
+            return texts
+        }
+        #expect(texts == (level == FeatureLevel.facts ? ["theirs", "mine"] : ["theirs"]))
+    }
+
     @Test func `deleting a merged ID removes the memory only if it holds that ID's text`() throws {
         for (theirs, expected) in [(Int64(5), ["mine t content"]), (15, [])] {
             let test = try Self.store()

@@ -83,6 +83,18 @@ extension ApplyContext {
         try record(kind, id: memory.id, other: memory.namespace, before: before, subject: memory)
     }
 
+    /// Inserts a peer's row and removes the archived state of its id. If that had another text, the change is recorded
+    /// as a restore, so that the history keeps the text.
+    func insertReplacingArchived(_ incoming: Memory) throws(StoreError) {
+        let archived = meta.has(.historyKeepsReplacedArchive) ? try database.archivedVersion(of: incoming.id) : nil
+        try removeIfPresent(.archive, key: [.text(incoming.id)])
+        guard let archived, !archived.content.hasSameBytes(as: incoming.content) else { return try insert(incoming) }
+        // `insert(_:as: .restored)` would trust the row's signature.
+        let memory = try sealed(incoming, over: nil)
+        try insertRow(memory)
+        try record(.restored, id: memory.id, other: memory.namespace, before: archived, subject: memory)
+    }
+
     /// Inserts a memory exactly as it is, and records no change.
     /// - Returns: its row number.
     @discardableResult

@@ -23,4 +23,8 @@ extension ApplyRule {
     static let revertNeedsOwnNamespace = facts
     /// The purge of a live memory's earlier text is marked, so that watchers do not take it for a removal.
     static let purgeMarksEarlierText = facts
+    /// A restore that a v0.6.3 node processes late does not replace a text that was edited and archived meanwhile.
+    static let lateRestoreKeepsArchivedEdit = facts
+    /// The history keeps an archived text that a peer's newer row replaces.
+    static let historyKeepsReplacedArchive = facts
 }

@@ -13,7 +13,7 @@ struct MergePlanner {
         case rejectDeleted
         /// The id is archived here, and the row is no newer.
         case rejectArchived(ArchiveInfo)
-        /// The id is archived here, and the row is newer only because a peer copied another memory's version into it.
+        /// The id is archived here, and the row is newer only because a peer copied another version or time into it.
         case rejectArchivedCopy(ArchiveInfo)
         /// The row has a title that the memory has since been renamed from.
         case rejectOutdatedTitle
@@ -50,6 +50,12 @@ struct MergePlanner {
         if let info = try database.archiveInfo(incoming.id), !info.isMerged {
             if try isProvenCopy(incoming) { return .rejectArchivedCopy(info) }
             if !Timestamp.isLater(incoming.updatedAt, than: info.time) { return .rejectArchived(info) }
+            if database.has(.lateRestoreKeepsArchivedEdit),
+                let archived = try database.archivedVersion(of: incoming.id),
+                try isLateRestore(incoming, of: archived)
+            {
+                return .rejectArchivedCopy(info)
+            }
         }
         if let claim = try database.claim(of: incoming.id) {
             // A client's write under another id counts however old it is, as in v0.6.3.
@@ -137,14 +143,14 @@ struct MergePlanner {
 
     /// Whether the row is an old restored version that a v0.6.3 node timestamped after a write that followed the
     /// restore.
-    private func isLateRestore(_ incoming: Memory, of live: Memory) throws(StoreError) -> Bool {
+    private func isLateRestore(_ incoming: Memory, of own: Memory) throws(StoreError) -> Bool {
         guard !isFirstHand, let restored = Timestamp.parse(incoming.updatedAt),
-            let edited = Timestamp.parse(live.updatedAt),
+            let edited = Timestamp.parse(own.updatedAt),
             Timestamp.difference(restored, edited) < Self.restoreDelayNanosecondsMax,
             try database.versionOwner(incoming.restoreFingerprint) != nil,
-            incoming.restoreFingerprint != live.restoreFingerprint
+            incoming.restoreFingerprint != own.restoreFingerprint
         else { return false }
-        return try isWrittenFirstHand(live)
+        return try isWrittenFirstHand(own)
     }
 }
 

@@ -94,8 +94,7 @@ struct PeerMerge {
             memory.updatedAt = context.later(incoming.updatedAt, than: claim.updatedAt)
             try context.putClaim(incoming)
         }
-        try context.removeIfPresent(.archive, key: [.text(incoming.id)])
-        try context.insert(memory)
+        try context.insertReplacingArchived(memory)
         try context.restoreLinks(of: incoming.id, at: command.at)
         report.changed += 1
     }
@@ -357,7 +356,7 @@ struct PeerMerge {
 
     // MARK: Corrections
 
-    /// Makes the peers remove a row that holds another memory's text under an id that is archived here.
+    /// Makes the peers remove a row that holds a copied or outdated text under an id that is archived here.
     private func withdraw(copy: Memory, _ info: ArchiveInfo) throws(StoreError) {
         // If the memory expired here, send a deletion: the peer has overwritten its text, so there is nothing to
         // archive.
