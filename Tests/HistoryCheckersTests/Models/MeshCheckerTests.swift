@@ -58,6 +58,24 @@ struct MeshCheckerTests {
         #expect(run.result.validity == .invalid)
     }
 
+    @Test(arguments: [false, true])
+    func `an archived memory may return only unchanged after a restore, and in every store`(isEdited: Bool) {
+        var run = Run()
+        run.change("cluster", "store", "memory t1", to: "a = 1 [1]")
+        run.change("cluster", "archive", "memory t1", to: "archived")
+        run.setEverywhere("memory t1", "a = 1 [1]")
+        #expect(run.result.validity == .invalid)
+        run.change("cluster", "restore", "memory t1", to: "a = 1 [1]")
+        if isEdited { run.change("cluster", "update", "memory t1", to: "a = 2 [2]") }
+        run.change("cluster", "archive", "memory t1", to: "archived")
+        run.change("cluster", "restore", "memory t1", to: "a = 1 [1]", .fail, error: "refused: 404")
+        #expect(run.result.validity == (isEdited ? .invalid : .valid))
+        run.stores["single"]?["memory t1"] = "archived"
+        #expect(run.result.validity == .invalid)
+        run.setEverywhere("memory t1", "archived")
+        #expect(run.result.hasViolation("refuses to restore"))
+    }
+
     @Test(arguments: all, all) func `a store with a stale memory text is detected`(home: String, late: String) {
         var run = Run()
         run.change(home, "store", "memory t1", to: "a = 1 [1]")

@@ -20,6 +20,8 @@ import JSON
 /// 4. **The id, author and creation date** of a memory that two stores created concurrently: each store keeps its own.
 /// 5. **v0.6.3 pushes a restore without the text.** Another v0.6.3 node that missed a change restores its own copy and
 ///    stamps it with the time of arrival. That earlier text may then win, but it must do so in every store.
+/// 6. **That time of arrival can be later than the next archiving.** The memory may then be live again, but in every
+///    store, and only with the text that was archived.
 ///
 /// Any other difference is a violation, as is a fact that its origin store lost or that no client created. A store is
 /// never required to reflect a change whose outcome is unknown to the client.
@@ -136,6 +138,7 @@ private struct MeshSubject {
         let home = changes[0].store
         for change in changes where change.outcome == .fail && !isLegacy(home) {
             guard change.call.error?.hasPrefix("refused") == true else { continue }
+            if change.how == "restore", returnedText(of: change.fact, at: home) != nil { continue }
             result.addViolation(
                 "\(home) refuses to \(change.how) \(change.fact), which it must have\n\(change.call)",
                 events: [change.call.invoked])
@@ -155,6 +158,7 @@ private struct MeshSubject {
         {
             possible = [text]
         }
+        if let text = returnedText(of: fact, at: home) { possible = [text] }
         let ever = [nil] + changes.filter { $0.outcome != .fail }.map(\.value)
         let isReplicated = self.changes.allSatisfy { $0.outcome == .fail || $0.isFullyReplicated }
         // The text of a live memory can be fetched again. v0.6.3 never repairs any other missed change.
@@ -188,6 +192,13 @@ private struct MeshSubject {
         {
             report(MeshChecker.single, [cluster[fact]])
         }
+    }
+
+    /// Returns the live text of a memory that was last restored and then archived unchanged, if it has returned.
+    private func returnedText(of fact: String, at home: String) -> String? {
+        let last = changes.filter { $0.fact == fact && $0.outcome == .ok }.suffix(2)
+        guard last.map(\.how) == ["restore", "archive"], let text = last.first?.value else { return nil }
+        return !isLegacy(home) && stores[home]?[fact] == text ? text : nil
     }
 
     /// Whether a v0.6.3 node may have restored this earlier text after the last change was made.
