@@ -129,7 +129,9 @@ extension StoreReader {
                 return change.detail == Change.renamed ? try itemFreeingTitle(change) : []
             }
             // A peer may have pulled a restored memory back under a title that it had before it was archived.
-            let item = try item(memory, change, isOutdated: isRenamed || change.kind == .restored)
+            // Another store's new text for an archived memory is relayed as an ordinary write, without a deletion.
+            let isRelayedEdit = !isLocal && change.before.map { $0.content != memory.content } == true
+            let item = try item(memory, change, isOutdated: isRenamed || change.kind == .restored && !isRelayedEdit)
             guard change.kind == .restored, isLocal, memory.isUnchanged(since: change) else { return [item] }
             return [.text(.restores, change, change.id), item]
         case .deleted:
