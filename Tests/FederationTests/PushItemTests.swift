@@ -22,6 +22,23 @@ import Testing
         #expect(items.map(\.list) == [list] && items.first?.id == id)
     }
 
+    @Test func `a peer's new text for an archived memory is relayed without deleting the row first`() async throws {
+        let contract = try APIFixture()
+        let id = try await contract.create(#"{"title":"blue","content":"mine"}"#)
+        var row = try #require(
+            try contract.service.store.read { reader throws(StoreError) in try reader.memory(id: id) })
+        var change = Change(number: 1, kind: .restored, id: id)
+        change.origin = "http://other"
+        for archivedText in ["mine", "earlier"] {
+            row.content = archivedText
+            change.before = row
+            let items = try contract.service.store.read { [change] reader throws(StoreError) in
+                try reader.pushItems([change], for: "http://peer")
+            }
+            #expect(items.map(\.isOutdatedAtPeer) == [archivedText == "mine"])
+        }
+    }
+
     @Test(arguments: [true, false])
     func `a full copy tells only a known peer of cleared standards and removed links`(isKnown: Bool) async throws {
         let node = try PolicyNode(isLocal: true)
