@@ -220,6 +220,21 @@ import Testing
         #expect(try Self.live(test) == ["A t old"], "a client of the peer may write the old text again")
     }
 
+    @Test func `a late restore of an edit that expired is archived at the peer, not deleted`() throws {
+        let test = try Self.store(level: FeatureLevel.facts)
+        try test.apply(.store(storing("A", title: "t", content: "old", at: 10)))
+        try test.apply(.archive(ArchiveCommand(ids: ["A"], reason: "r", at: time(20))))
+        try test.apply(.restore(RestoreCommand(id: "A", at: time(30))))
+        try test.apply(.update(UpdateCommand(id: "A", content: "new", expiresAt: time(32), at: time(31))))
+        let collect = CollectCommand(at: time(33), archives: true, countMax: 9)
+        #expect(try test.apply(.collect(collect), at: 33) == .counted(1))
+        try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: 34))], isFetched: true)
+        let last = try test.read { reader throws(StoreError) in try reader.changes(through: .max, limit: 1) }
+        #expect(last.map(\.kind) == [.archived])
+        try Self.push(test, [.row(Self.row("A", "t", "later", tier: .long, at: 40))], isFetched: true)
+        #expect(try Self.live(test) == ["A t later"])
+    }
+
     @Test(arguments: [FeatureLevel.historyFixes, FeatureLevel.facts])
     func `the history keeps an archived text that a peer's edit replaces`(level: UInt16) throws {
         let test = try Self.store(level: level)

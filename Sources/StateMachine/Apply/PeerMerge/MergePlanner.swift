@@ -13,8 +13,10 @@ struct MergePlanner {
         case rejectDeleted
         /// The id is archived here, and the row is no newer.
         case rejectArchived(ArchiveInfo)
-        /// The id is archived here, and the row is newer only because a peer copied another version or time into it.
+        /// The id is archived here, and the row is newer only because a peer copied another memory's version into it.
         case rejectArchivedCopy(ArchiveInfo)
+        /// The id is archived here, and the row is newer only because a peer processed an earlier restore late.
+        case rejectLateRestore
         /// The row has a title that the memory has since been renamed from.
         case rejectOutdatedTitle
         /// The row is a newer version of this memory, or gives it another title.
@@ -54,7 +56,7 @@ struct MergePlanner {
                 let archived = try database.archivedVersion(of: incoming.id),
                 try isLateRestore(incoming, of: archived)
             {
-                return .rejectArchivedCopy(info)
+                return .rejectLateRestore
             }
         }
         if let claim = try database.claim(of: incoming.id) {

@@ -40,7 +40,7 @@ struct PeerMerge {
             try context.recordVersionOwner(row.versionFingerprint, id: row.id, isFirstHand: isFirstHand)
             let step = try planner.step(for: row)
             switch step {
-            case .rejectDeleted, .rejectArchived, .rejectArchivedCopy: report.noop += 1
+            case .rejectDeleted, .rejectArchived, .rejectArchivedCopy, .rejectLateRestore: report.noop += 1
             default: report.applied += 1
             }
             // Defer this row: a later row of the page may show that the local version is a copy and this title is
@@ -80,7 +80,10 @@ struct PeerMerge {
             try resendState(.stored, incoming)
         case .rejectDeleted: try resendState(.deleted, incoming)
         case .rejectArchived(let info): if isFetched, info.shouldResend { try resendState(.archived, incoming) }
-        case .rejectArchivedCopy(let info): try withdraw(copy: incoming, info)
+        // The memory expired here and the peer has overwritten its text, so the peer has nothing to archive.
+        case .rejectArchivedCopy(let info) where !info.isFromPeer && !info.shouldResend:
+            try resendState(.deleted, incoming)
+        case .rejectArchivedCopy, .rejectLateRestore: try resendArchiving(of: incoming)
         case .rejectOutdatedTitle: if isFetched { try resendState(.stored, incoming) }
         }
     }
@@ -356,11 +359,8 @@ struct PeerMerge {
 
     // MARK: Corrections
 
-    /// Makes the peers remove a row that holds a copied or outdated text under an id that is archived here.
-    private func withdraw(copy: Memory, _ info: ArchiveInfo) throws(StoreError) {
-        // If the memory expired here, send a deletion: the peer has overwritten its text, so there is nothing to
-        // archive.
-        guard info.isFromPeer || info.shouldResend else { return try resendState(.deleted, copy) }
+    /// Makes the peers archive a row that holds a copied or outdated text under an id that is archived here.
+    private func resendArchiving(of copy: Memory) throws(StoreError) {
         if let archived = try context.archivedRow(copy.id) {
             // Stores that took the copy accept only an archiving that is no earlier.
             let at = Timestamp.latest(archived.archivedAt, copy.updatedAt)
