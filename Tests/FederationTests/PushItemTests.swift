@@ -1,3 +1,4 @@
+import JSON
 import StateMachine
 import Testing
 
@@ -54,15 +55,46 @@ import Testing
             try await node.expect(201, "POST links", link)
             try await node.expect(200, end, link)
         }
-        var items: [PushItem] = []
-        var next: FullCopyCursor? = FullCopyCursor(through: 1 << 40, isKnown: isKnown, acked: 0, ackedAt: nil)
-        while let cursor = next.flatMap({ FullCopyCursor(text: $0.text) }) {
-            let page = try node.fixture.service.store.read { reader throws(StoreError) in try cursor.page(reader) }
-            items += page.items
-            next = page.next
-        }
+        let items = try Self.fullCopy(of: node.fixture, through: 1 << 40, isKnown: isKnown)
         expectSame(items.filter { $0.list == .clears }.map(\.id), isKnown ? ["cleared"] : [])
         expectSame(items.count { $0.list == .linkRemovals }, isKnown ? 1 : 0)
         expectSame(items.count { $0.list == .linkEnds }, 1)
+    }
+
+    @Test func `a full copy omits the standards and links that a peer made after it started`() async throws {
+        let fixture = try APIFixture()
+        let first = try await fixture.create(#"{"title":"a","content":"c"}"#)
+        let second = try await fixture.create(#"{"title":"b","content":"d"}"#)
+        func push(namespace: String, relation: String) async {
+            let body = """
+                {"sender_agent_id":"host:peer","memories":[],
+                "namespace_meta":[{"namespace":"\(namespace)","standard_id":"\(first)"}],
+                "links":[{"source_id":"\(first)","target_id":"\(second)","relation":"\(relation)",
+                "created_at":"2026-01-01T00:00:00+00:00"}]}
+                """
+            let response = await fixture.send("POST", "/api/v1/sync/push", json: body)
+            #expect(response.json["namespace_meta_applied"] == 1)
+            #expect(response.json["links_applied"] == 1)
+        }
+        await push(namespace: "before", relation: "related_to")
+        let start = try fixture.service.store.read { reader throws(StoreError) in
+            try reader.changes(after: 0, limit: 100).last
+        }
+        await push(namespace: "after", relation: "derived_from")
+        let items = try Self.fullCopy(of: fixture, through: start, isKnown: false)
+        expectSame(items.filter { $0.list == .standards }.map(\.id), ["before"])
+        let relations = try items.filter { $0.list == .links }.map { try JSONValue.parse($0.json)["relation"] }
+        #expect(relations == ["related_to"])
+    }
+
+    private static func fullCopy(of fixture: APIFixture, through: Int64, isKnown: Bool) throws -> [PushItem] {
+        var items: [PushItem] = []
+        var next: FullCopyCursor? = FullCopyCursor(through: through, isKnown: isKnown, acked: 0, ackedAt: nil)
+        while let cursor = next.flatMap({ FullCopyCursor(text: $0.text) }) {
+            let page = try fixture.service.store.read { reader throws(StoreError) in try cursor.page(reader) }
+            items += page.items
+            next = page.next
+        }
+        return items
     }
 }

@@ -5,7 +5,9 @@ import StateMachine
 ///
 /// The copy proceeds in stages, and its position is persisted as text so that a new leader can resume it. A new peer
 /// receives only rows that it can merge. A known peer also receives the removals that it missed.
-/// Changes made after the copy started are pushed from the change stream, which runs concurrently.
+/// Changes made after the copy started are pushed from the change stream, which runs concurrently. The copy omits
+/// the links and standards that other stores have made since then: their removals are not relayed, so a copy that
+/// arrived after a removal would undo it.
 struct FullCopyCursor: Hashable, Sendable {
     enum Stage: String, CaseIterable {
         case tombstones, archived, memories, links, standards, pendings
@@ -101,7 +103,7 @@ struct FullCopyCursor: Hashable, Sendable {
             let key = position.count == 3 ? LinkKey(sourceID: field(0), targetID: field(1), relation: field(2)) : nil
             let found = try reader.links(after: key, limit: Self.pageMax)
             var items: [PushItem] = []
-            for key in found {
+            for key in found where try !reader.hasPeerLinked(key, after: through) {
                 guard let link = try reader.link(key) else { continue }
                 items.append(.link(link, change))
                 guard link.validUntil != nil else { continue }
@@ -114,7 +116,10 @@ struct FullCopyCursor: Hashable, Sendable {
             return (items, at(.links, [last.sourceID, last.targetID, last.relation]))
         case .standards:
             let found = try reader.standardBindings(after: field(0), limit: Self.pageMax)
-            let items = found.map { PushItem.standard($0, Change(number: through, kind: .standardSet, id: "")) }
+            var items: [PushItem] = []
+            for binding in found where try !reader.hasPeerSetStandard(of: binding.namespace, after: through) {
+                items.append(.standard(binding, Change(number: through, kind: .standardSet, id: "")))
+            }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.pendings, [])) }
             return (items, at(.standards, [last.namespace]))
         case .pendings:

@@ -109,6 +109,26 @@ extension StoreReader {
         ) { statement throws(StoreError) in try Change(statement) }
     }
 
+    /// Whether another store has set the standard of a namespace after a change number.
+    public func hasPeerSetStandard(of namespace: String, after number: Int64) throws(StoreError) -> Bool {
+        try database.row(
+            """
+            SELECT 1 FROM changes WHERE id = ?1 AND number > ?2 AND origin IS NOT NULL
+            AND kind = \(ChangeKind.standardSet.rawValue)
+            """, [.text(namespace), .integer(number)]
+        ) { _ in true } ?? false
+    }
+
+    /// Whether another store has created a link after a change number.
+    public func hasPeerLinked(_ key: LinkKey, after number: Int64) throws(StoreError) -> Bool {
+        try database.row(
+            """
+            SELECT 1 FROM changes WHERE id = ?1 AND number > ?2 AND origin IS NOT NULL
+            AND kind = \(ChangeKind.linked.rawValue) AND other = ?3 AND detail = ?4
+            """, [.text(key.sourceID), .integer(number), .text(key.targetID), .text(key.relation)]
+        ) { _ in true } ?? false
+    }
+
     /// Counts the changes after a change number, such as those not yet pushed to a peer.
     public func changeCount(after number: Int64) throws(StoreError) -> Int {
         guard database.has(.changeStream) else { return 0 }
