@@ -76,6 +76,30 @@ struct MeshCheckerTests {
         #expect(run.result.hasViolation("refuses to restore"))
     }
 
+    @Test func `a memory that a legacy node restored and archived may return in every store`() {
+        var run = Run()
+        run.change("old-1", "restore", "memory t1", to: "a = 1 [1]")
+        run.change("old-1", "archive", "memory t1", to: "archived")
+        run.setEverywhere("memory t1", "a = 1 [1]")
+        run.stores["old-1"]?["memory t1"] = "a = 1 [1] and archived"
+        #expect(run.result.validity == .valid)
+        run.stores["single"]?["memory t1"] = "archived"
+        #expect(run.result.validity == .invalid)
+    }
+
+    @Test(arguments: ["cluster", "old-1"], [false, true])
+    func `only an unacknowledged legacy archiving may arrive after the restore`(home: String, isMissed: Bool) {
+        var run = Run()
+        run.change(home, "store", "memory t1", to: "a = 1 [1]")
+        run.change(home, "archive", "memory t1", to: "archived", isReplicated: !isMissed)
+        run.change(home, "restore", "memory t1", to: "a = 1 [1]", isReplicated: false)
+        run.setEverywhere("memory t1", "a = 1 [1]")
+        run.stores["single"]?["memory t1"] = "archived"
+        #expect(run.result.validity == (isMissed && home == "old-1" ? .valid : .invalid))
+        run.stores["single"]?["memory t1"] = nil
+        #expect(run.result.validity == .invalid)
+    }
+
     @Test(arguments: all, all) func `a store with a stale memory text is detected`(home: String, late: String) {
         var run = Run()
         run.change(home, "store", "memory t1", to: "a = 1 [1]")

@@ -20,8 +20,10 @@ import JSON
 /// 4. **The id, author and creation date** of a memory that two stores created concurrently: each store keeps its own.
 /// 5. **v0.6.3 pushes a restore without the text.** Another v0.6.3 node that missed a change restores its own copy and
 ///    stamps it with the time of arrival. That earlier text may then win, but it must do so in every store.
-/// 6. **That time of arrival can be later than the next archiving.** The memory may then be live again, but in every
-///    store, and only with the text that was archived.
+/// 6. **That time of arrival can make the row newer than the next archiving.** The memory may then be live again, but
+///    in every store, and only with the text that was archived.
+/// 7. **v0.6.3 pushes an archiving without its time.** A push that timed out can arrive after the restore, and then
+///    archives the memory again in that store.
 ///
 /// Any other difference is a violation, as is a fact that its origin store lost or that no client created. A store is
 /// never required to reflect a change whose outcome is unknown to the client.
@@ -138,7 +140,7 @@ private struct MeshSubject {
         let home = changes[0].store
         for change in changes where change.outcome == .fail && !isLegacy(home) {
             guard change.call.error?.hasPrefix("refused") == true else { continue }
-            if change.how == "restore", returnedText(of: change.fact, at: home) != nil { continue }
+            if change.how == "restore", returnedText(of: change.fact) != nil { continue }
             result.addViolation(
                 "\(home) refuses to \(change.how) \(change.fact), which it must have\n\(change.call)",
                 events: [change.call.invoked])
@@ -158,7 +160,7 @@ private struct MeshSubject {
         {
             possible = [text]
         }
-        if let text = returnedText(of: fact, at: home) { possible = [text] }
+        if let text = returnedText(of: fact) { possible = [text] }
         let ever = [nil] + changes.filter { $0.outcome != .fail }.map(\.value)
         let isReplicated = self.changes.allSatisfy { $0.outcome == .fail || $0.isFullyReplicated }
         // The text of a live memory can be fetched again. v0.6.3 never repairs any other missed change.
@@ -180,7 +182,9 @@ private struct MeshSubject {
             return report(home, homeAllows)
         }
         // If the origin store holds one of several possible values, the other stores must hold the same one.
-        let expected = isOpen ? ever : isLegacy(home) ? possible : [own[fact]]
+        var expected = isOpen ? ever : isLegacy(home) ? possible : [own[fact]]
+        let mayArchiveLate = changes.contains { $0.how == "archive" && $0.outcome != .fail && !$0.isFullyReplicated }
+        if isLegacy(home), isRepaired, mayArchiveLate { expected.append(Self.archived) }
         for store in stores.keys.sorted() where store != home {
             if !allows(stores[store]?[fact], expected, at: store, kind: kind, isOpen: isOpen) {
                 report(store, expected)
@@ -195,10 +199,10 @@ private struct MeshSubject {
     }
 
     /// Returns the live text of a memory that was last restored and then archived unchanged, if it has returned.
-    private func returnedText(of fact: String, at home: String) -> String? {
+    private func returnedText(of fact: String) -> String? {
         let last = changes.filter { $0.fact == fact && $0.outcome == .ok }.suffix(2)
         guard last.map(\.how) == ["restore", "archive"], let text = last.first?.value else { return nil }
-        return !isLegacy(home) && stores[home]?[fact] == text ? text : nil
+        return stores[MeshChecker.cluster]?[fact] == text ? text : nil
     }
 
     /// Whether a v0.6.3 node may have restored this earlier text after the last change was made.
