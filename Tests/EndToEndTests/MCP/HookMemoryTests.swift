@@ -16,8 +16,8 @@ struct HookMemoryTests {
                 prompt() { hook "$1" UserPromptSubmit "\"prompt\":\"$2\""; }
                 say() {
                   n=$((n + 1)); id=$(printf '"%036d"' $n)
-                  printf '{"sessionId":"s","uuid":%s,"parentUuid":%s,"message":{"role":"%s","content":"%s"}%s}\n' \
-                    $id ${parent:-null} "$@" ",\"timestamp\":\"$(date -u +%FT%T.%3NZ)\"" >> s.jsonl
+                  printf '{"sessionId":"%s","uuid":%s,"parentUuid":%s,"message":{"role":"%s","content":"%s"}%s}\n' \
+                    ${session:-s} $id ${parent:-null} "$@" ",\"timestamp\":\"$(date -u +%FT%T.%3NZ)\"" >> s.jsonl
                   parent=$id
                 }
                 capture() {
@@ -253,7 +253,7 @@ struct HookMemoryTests {
         "mneme records erase shop/conversations --no-wait; mneme export > all.json; elsewhere; mneme import all.json",
         // A peer that has not received anything yet.
         "elsewhere",
-        #"elsewhere; sed -i 's/"s"/"fork"/; s/"0000/"1111/g' s.jsonl"#,
+        #"elsewhere; sed -i 's/"s"/"fork"/; s/"0000/"1111/g' s.jsonl; session=fork; parent=${parent/0000/1111}"#,
         // An earlier release keeps no log.
         "elsewhere; rm -rf ~/.local/state",
         "git config mneme.project second",
@@ -284,7 +284,7 @@ struct HookMemoryTests {
             say user One; say assistant Noted; say user Two; say assistant Noted; stop
             say user Three; say assistant Done; mneme import all.json; say user Four; stop
             lacks error: said; grep -q 'One.*Two.*Three.*Four' stored
-            sed -i 's/"s"/"fork"/' s.jsonl; say user Five; stop; grep '8 kept' said; lacks error: said
+            sed -i 's/"s"/"fork"/' s.jsonl; session=fork; say user Five; stop; grep '8 kept' said; lacks error: said
             """)
     }
 
