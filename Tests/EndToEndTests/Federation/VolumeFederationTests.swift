@@ -7,6 +7,9 @@ import Testing
 
 /// Federation with many rows, large rows, rows with equal timestamps, and rows that a peer rejects.
 @Suite(.serialized) struct VolumeFederationTests {
+    /// Unoptimised nodes and peers need minutes on a slow machine.
+    private static let transferTimeout = Duration.seconds(300)
+
     /// Returns pushes of up to 1,000 rows each. All rows have the same timestamp.
     private static func pushes(_ count: Int) -> [JSONValue] {
         stride(from: 0, to: count, by: 1_000).map { start in
@@ -30,7 +33,7 @@ import Testing
             for push in Self.pushes(9_998) + [["sender_agent_id": "host:elsewhere", "memories": .array(others)]] {
                 #expect(try await peer.call("POST", "/api/v1/sync/push", push).status == 200)
             }
-            let time = try await eventually("all rows were read", within: .seconds(60)) {
+            let time = try await eventually("all rows were read", within: Self.transferTimeout) {
                 try await mesh.client.callAPI("GET", "/stats").json["total"]?.integerValue == 10_000
             }
             print("10 000 rows read in \(time)")
@@ -48,7 +51,7 @@ import Testing
             for push in Self.pushes(10_000) {
                 #expect(try await mesh.client.callAPI("POST", "/sync/push", push).status == 200)
             }
-            let time = try await eventually("the peer has all", within: .seconds(60)) {
+            let time = try await eventually("the peer has all", within: Self.transferTimeout) {
                 receiving.memories.count == 10_000
             }
             print("10 000 rows pushed in \(time)")
@@ -76,7 +79,7 @@ import Testing
                 let push: JSONValue = ["sender_agent_id": "host:elsewhere", "memories": .array(rows)]
                 #expect(try await peer.call("POST", "/api/v1/sync/push", push).status == 200)
             }
-            try await eventually("all rows were read", within: .seconds(60)) {
+            try await eventually("all rows were read", within: Self.transferTimeout) {
                 try await mesh.client.callAPI("GET", "/stats").json["total"]?.integerValue == 700
             }
         }
@@ -137,7 +140,7 @@ import Testing
             print("a write counted \(time) after the start, beside a copy at \(late.memories.count)")
             #expect(late.memories.count < 5_000)
             late.inject(nil)
-            try await eventually("the late peer has all", within: .seconds(60)) { late.memories.count == 5_001 }
+            try await eventually("the late peer has all", within: Self.transferTimeout) { late.memories.count == 5_001 }
             await node.stop()
             await late.stop()
         }

@@ -412,7 +412,7 @@ class Sharing(OwnNode):
             page = self.open(self.node.url, f"memories?id={memory_id}", **options)
             expect(page.locator(".history del")).to_have_text(["Tuesdays", "10"])
             expect(page.locator(".history ins")).to_have_text(["Fridays", "14"])
-            page.locator(".history > li").last.scroll_into_view_if_needed()
+            page.locator(".history > li").last.hover()  # Scrolls, and retries if a refresh replaces the element.
             self.examine(f"history-{look}")
         page.locator(".history > li", has_text="grace").get_by_role("button").click()
         self.examine("revert")
