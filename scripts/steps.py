@@ -69,7 +69,7 @@ STEPS = [
         "make setup-all && scripts/swift build -c release && "
         + make("harness model test-models DEBUG=.build/release/mneme"), Load.BACKGROUND, ()),
     Step("build-mutants", "scripts/mutants build mneme,mneme-index,mneme-sim", Load.BACKGROUND),
-    # Swift tests use `@testable import`, so they need the debug build. With the same options, that of .ci/run is reused.
+    # Swift tests use `@testable import`, so they need the debug build. These options reuse that of .ci/run.
     Step("build-tests", "MNEME_WHOLE_MODULES=1 scripts/swift build --build-tests", Load.BACKGROUND),
 
     # Under the fault `overload`, five nodes need all cores to meet their deadlines.
