@@ -21,6 +21,8 @@ struct Mesh {
         var arguments: [String] = []
         /// Adjusts the options of each peer before it starts.
         var configure: @Sendable (Int, inout LegacyNodeOptions) -> Void = { _, _ in }
+        /// Pushes that each peer receives before Mneme starts.
+        var initialPushes: [JSONValue] = []
     }
 
     let real: RealCluster
@@ -39,7 +41,12 @@ struct Mesh {
             options.configure(index, &settings)
             return LegacyNode(settings)
         }
-        for peer in peers { try await peer.start() }
+        for peer in peers {
+            try await peer.start()
+            for push in options.initialPushes {
+                #expect(try await peer.call("POST", "/api/v1/sync/push", push).status == 200)
+            }
+        }
         let arguments = arguments(
             peers: peers.map(\.url), quorum: options.quorum, timeoutMilliseconds: options.timeoutMilliseconds,
             catchUpSeconds: options.catchUpSeconds)

@@ -23,16 +23,16 @@ import Testing
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1
+        // Adds an earlier and a later row, so that a page boundary falls inside the group of equal timestamps.
+        let others = [
+            MeshRow.pushed("earlier", at: "2026-05-20T09:00:00+00:00"),
+            MeshRow.pushed("later", at: "2026-05-20T11:00:00+00:00"),
+        ]
+        // Rows this old that reached the peer after the first pull would be found only by the daily full pass.
+        options.initialPushes =
+            Self.pushes(9_998) + [["sender_agent_id": "host:elsewhere", "memories": .array(others)]]
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
-            // Adds an earlier and a later row, so that a page boundary falls inside the group of equal timestamps.
-            let others = [
-                MeshRow.pushed("earlier", at: "2026-05-20T09:00:00+00:00"),
-                MeshRow.pushed("later", at: "2026-05-20T11:00:00+00:00"),
-            ]
-            for push in Self.pushes(9_998) + [["sender_agent_id": "host:elsewhere", "memories": .array(others)]] {
-                #expect(try await peer.call("POST", "/api/v1/sync/push", push).status == 200)
-            }
             let time = try await eventually("all rows were read", within: Self.transferTimeout) {
                 try await mesh.client.callAPI("GET", "/stats").json["total"]?.integerValue == 10_000
             }
