@@ -81,8 +81,7 @@ struct PeerMerge {
         case .rejectDeleted: try resendState(.deleted, incoming)
         case .rejectArchived(let info): if isFetched, info.shouldResend { try resendState(.archived, incoming) }
         // The memory expired here and the peer has overwritten its text, so the peer has nothing to archive.
-        case .rejectArchivedCopy(let info) where !info.isFromPeer && !info.shouldResend:
-            try resendState(.deleted, incoming)
+        case .rejectArchivedCopy(let info) where info.isExpired: try resendState(.deleted, incoming)
         case .rejectArchivedCopy, .rejectLateRestore: try resendArchiving(of: incoming)
         case .rejectOutdatedTitle: if isFetched { try resendState(.stored, incoming) }
         }

@@ -16,9 +16,9 @@ struct ArchiveInfo {
     var time: String
     /// Whether a peer archived the memory.
     var isFromPeer: Bool
-    /// Whether to resend the archiving to a peer that still has the memory live. It is false if the memory expired or a
-    /// peer archived it.
-    var shouldResend: Bool
+    var isExpired: Bool
+    /// Whether to resend the archiving to a peer that still has the memory live.
+    var shouldResend: Bool { !isFromPeer && !isExpired }
     /// Whether the reason is `mergedReason`. Such a memory becomes live again as soon as a peer sends it.
     var isMerged: Bool
 
@@ -27,8 +27,7 @@ struct ArchiveInfo {
         let reason = statement.text(2)
         isFromPeer = reason.hasSameBytes(as: Self.peerReason)
         isMerged = reason.hasSameBytes(as: Self.mergedReason)
-        let isExpired = reason.hasSameBytes(as: Self.expiredReason)
-        shouldResend = !isFromPeer && !isExpired
+        isExpired = reason.hasSameBytes(as: Self.expiredReason)
         // For a peer's archiving, `archived_at` is only the time at which it arrived here. The peer may have restored
         // and changed the memory meanwhile, so any row newer than the archived copy wins. The same applies after
         // expiry, because the peer may have extended the TTL earlier.
