@@ -61,7 +61,7 @@ import Testing
         expectSame(items.count { $0.list == .linkEnds }, 1)
     }
 
-    @Test func `a full copy omits the standards and links that a peer made after it started`() async throws {
+    @Test func `a full copy omits the links and marks the standards that a peer made after it started`() async throws {
         let fixture = try APIFixture()
         let first = try await fixture.create(#"{"title":"a","content":"c"}"#)
         let second = try await fixture.create(#"{"title":"b","content":"d"}"#)
@@ -82,7 +82,8 @@ import Testing
         }
         await push(namespace: "after", relation: "derived_from")
         let items = try Self.fullCopy(of: fixture, through: start, isKnown: false)
-        expectSame(items.filter { $0.list == .standards }.map(\.id), ["before"])
+        expectSame(items.filter { $0.list == .standards }.map(\.id), ["after", "before"])
+        expectSame(items.filter { $0.relayedAt != nil }.map(\.id), ["after"])
         let relations = try items.filter { $0.list == .links }.map { try JSONValue.parse($0.json)["relation"] }
         #expect(relations == ["related_to"])
     }

@@ -1,5 +1,5 @@
 // The JSON encoding of `removal_times` and `revival_times`, Mneme's extensions to the sync routes. They map memory ids
-// to the time at which each was deleted or archived, or brought back.
+// to the time at which each was deleted or archived, or brought back. A standard that was cleared or set has an id too.
 
 import JSON
 import Operations

@@ -6,8 +6,8 @@ import StateMachine
 /// The copy proceeds in stages, and its position is persisted as text so that a new leader can resume it. A new peer
 /// receives only rows that it can merge. A known peer also receives the removals that it missed.
 /// Changes made after the copy started are pushed from the change stream, which runs concurrently. The copy omits
-/// the links and standards that other stores have made since then: their removals are not relayed, so a copy that
-/// arrived after a removal would undo it.
+/// the links that other stores have made since then: their removals are not relayed and have no time, so a copy that
+/// arrived after a removal would undo it. `PushPlanner` withholds such standards from a v0.6.3 node for the same reason.
 struct FullCopyCursor: Hashable, Sendable {
     enum Stage: String, CaseIterable {
         case tombstones, archived, memories, links, standards, pendings
@@ -103,22 +103,24 @@ struct FullCopyCursor: Hashable, Sendable {
             let key = position.count == 3 ? LinkKey(sourceID: field(0), targetID: field(1), relation: field(2)) : nil
             let found = try reader.links(after: key, limit: Self.pageMax)
             var items: [PushItem] = []
-            for key in found where try !reader.hasPeerLinked(key, after: through) {
-                guard let link = try reader.link(key) else { continue }
+            for key in found {
+                var linked = Change(
+                    number: through, kind: .linked, id: key.sourceID, other: key.targetID, detail: key.relation)
+                guard try reader.lastOrigin(of: linked) == nil, let link = try reader.link(key) else { continue }
                 items.append(.link(link, change))
                 guard link.validUntil != nil else { continue }
-                items += try reader.localOnlyPushItems(
-                    Change(
-                        number: through, kind: .invalidated, id: key.sourceID, other: key.targetID, detail: key.relation
-                    ))
+                linked.kind = .invalidated
+                items += try reader.localOnlyPushItems(linked)
             }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.standards, [])) }
             return (items, at(.links, [last.sourceID, last.targetID, last.relation]))
         case .standards:
             let found = try reader.standardBindings(after: field(0), limit: Self.pageMax)
             var items: [PushItem] = []
-            for binding in found where try !reader.hasPeerSetStandard(of: binding.namespace, after: through) {
-                items.append(.standard(binding, Change(number: through, kind: .standardSet, id: "")))
+            for binding in found {
+                var set = Change(number: through, kind: .standardSet, id: binding.namespace)
+                set.origin = try reader.lastOrigin(of: set)
+                items += try reader.localOnlyPushItems(set)
             }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.pendings, [])) }
             return (items, at(.standards, [last.namespace]))
@@ -138,6 +140,8 @@ struct FullCopyCursor: Hashable, Sendable {
         guard let last = removals.last else { return nil }
         var items: [PushItem] = []
         for var removal in removals {
+            // The time at which another store's removal arrived here must not order it at the peer.
+            if removal.origin != nil { removal.atNanoseconds = 0 }
             removal.origin = nil
             items += try reader.localOnlyPushItems(removal)
         }

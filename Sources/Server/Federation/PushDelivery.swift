@@ -191,7 +191,7 @@ struct PushDelivery: Sendable {
             writer.string(storeID)
             let times = items.compactMap(\.presenceTime)
             if !times.isEmpty {
-                writer.key(text: list == .memories ? "revival_times" : "removal_times")
+                writer.key(text: list == .memories || list == .standards ? "revival_times" : "removal_times")
                 writer.raw(times.json.encoded())
             }
         }

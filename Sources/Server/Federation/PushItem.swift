@@ -41,7 +41,7 @@ package struct PushItem: Hashable, Sendable {
     /// which the same push stores, archives and then restores. That node gives a restored row a new timestamp, so
     /// restoring its outdated archived copy would override every other version.
     var precedingRow: [UInt8]?
-    /// When the id was deleted, archived or brought back after a removal.
+    /// When the id was deleted, archived or brought back after a removal, or when the standard was set or cleared.
     var presenceTime: PresenceTime?
     /// The peer may have the memory under a previous title, which a v0.6.3 node cannot change.
     var isOutdatedAtPeer = false

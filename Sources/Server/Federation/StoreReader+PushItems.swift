@@ -172,9 +172,12 @@ extension StoreReader {
                 "id": .string(change.id),
             ]
             return [.pending(action, change), PushItem(.decisions, change, id: change.id, json: json.encoded())]
-        case .standardSet: return try standardBinding(of: change.id).map { [.standard($0, change)] } ?? []
-        case .standardCleared:
-            return try standardBinding(of: change.id) == nil ? [.text(.clears, change, change.id)] : []
+        case .standardSet, .standardCleared:
+            let binding = try standardBinding(of: change.id)
+            guard (binding != nil) == (change.kind == .standardSet) else { return [] }
+            var item = binding.map { PushItem.standard($0, change) } ?? PushItem.text(.clears, change, change.id)
+            item.presenceTime = try standardTime(of: change.id, ifUnknown: change.atNanoseconds)
+            return [item]
         case .aliased:
             // The alias is no longer kept if its entity was deleted.
             guard change.other != nil else { return [] }

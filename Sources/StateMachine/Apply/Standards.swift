@@ -31,6 +31,7 @@ extension ApplyContext {
     }
 
     func bindStandard(_ namespace: String, to memoryID: String, parent: String?, at: String) throws(StoreError) {
+        try advanceStandardTime(of: namespace)
         let values: [Value] = [.text(namespace), .text(memoryID), .optional(parent), .text(at)]
         if try standard(of: namespace) == nil {
             try insert(.standards, values)

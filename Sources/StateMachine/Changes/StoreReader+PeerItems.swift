@@ -109,24 +109,19 @@ extension StoreReader {
         ) { statement throws(StoreError) in try Change(statement) }
     }
 
-    /// Whether another store has set the standard of a namespace after a change number.
-    public func hasPeerSetStandard(of namespace: String, after number: Int64) throws(StoreError) -> Bool {
-        try database.row(
+    /// Returns the origin of the newest later change with the same kind and subject, or nil if that change is local or
+    /// there is none. If `other` or `detail` is nil, it matches any value.
+    public func lastOrigin(of change: Change) throws(StoreError) -> String? {
+        let values: [Value] = [
+            .text(change.id), .integer(change.number), .integer(Int64(change.kind.rawValue)), .optional(change.other),
+            .optional(change.detail),
+        ]
+        return try database.row(
             """
-            SELECT 1 FROM changes WHERE id = ?1 AND number > ?2 AND origin IS NOT NULL
-            AND kind = \(ChangeKind.standardSet.rawValue)
-            """, [.text(namespace), .integer(number)]
-        ) { _ in true } ?? false
-    }
-
-    /// Whether another store has created a link after a change number.
-    public func hasPeerLinked(_ key: LinkKey, after number: Int64) throws(StoreError) -> Bool {
-        try database.row(
-            """
-            SELECT 1 FROM changes WHERE id = ?1 AND number > ?2 AND origin IS NOT NULL
-            AND kind = \(ChangeKind.linked.rawValue) AND other = ?3 AND detail = ?4
-            """, [.text(key.sourceID), .integer(number), .text(key.targetID), .text(key.relation)]
-        ) { _ in true } ?? false
+            SELECT origin FROM changes WHERE id = ?1 AND number > ?2 AND kind = ?3
+            AND (?4 IS NULL OR other = ?4) AND (?5 IS NULL OR detail = ?5) ORDER BY number DESC LIMIT 1
+            """, values
+        ) { $0.optionalText(0) }.flatMap(\.self)
     }
 
     /// Counts the changes after a change number, such as those not yet pushed to a peer.

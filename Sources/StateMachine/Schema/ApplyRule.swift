@@ -27,4 +27,6 @@ extension ApplyRule {
     static let lateRestoreKeepsArchivedEdit = facts
     /// The history keeps an archived text that a peer's newer row replaces.
     static let historyKeepsReplacedArchive = facts
+    /// A Mneme store's change of a standard is ignored if a later one is known. See `StandardTimes.swift`.
+    static let laterStandardWins = facts
 }

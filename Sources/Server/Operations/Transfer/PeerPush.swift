@@ -91,6 +91,8 @@ extension PeerPush {
         }
         commands[last].standards = valid(standards, Validation.standard)
         commands[last].clears = valid(clears, Validation.namespace)
+        commands[last].removalTimes = first.removalTimes
+        commands[last].revivalTimes = first.revivalTimes
         commands[last].unlinks = valid(unlinks, Validation.link)
         commands[last].invalidations = valid(invalidations) {
             Validation.link($0.key) ?? Validation.timestamp($0.validUntil, "valid_until")

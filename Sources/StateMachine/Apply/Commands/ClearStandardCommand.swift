@@ -20,6 +20,7 @@ public struct ClearStandardCommand: CommandDefinition {
 extension ApplyContext {
     func clearStandard(_ command: ClearStandardCommand) throws(StoreError) -> Outcome {
         guard try standard(of: command.namespace) != nil else { return .counted(0) }
+        try advanceStandardTime(of: command.namespace)
         try removeStandard(command.namespace)
         try record(.standardCleared, id: command.namespace)
         return .counted(1)

@@ -105,15 +105,7 @@ extension ApplyContext {
         for link in command.links { try mergeLink(link, at: command.at, &report) }
         if let pending = command.pending { try mergePendingAction(pending, &report) }
         for decision in command.decisions { try mergeDecision(decision, &report) }
-        for standard in command.standards { try mergeStandard(standard, at: command.at, &report) }
-        for namespace in command.clears {
-            if case .counted(1) = try clearStandard(ClearStandardCommand(namespace: namespace)) {
-                report.clears += 1
-                report.changed += 1
-            } else {
-                report.noop += 1
-            }
-        }
+        try mergeStandards(command, &report)
         try mergeMnemeOnlyItems(command, &report)
         report.clock = try recordClock(command)
         return .pushed(report)
@@ -167,7 +159,7 @@ extension ApplyContext {
         }
     }
 
-    // MARK: Links, pending actions and standards
+    // MARK: Links and pending actions
 
     private func mergeLink(_ key: LinkKey, at: String, _ report: inout PushReport) throws(StoreError) {
         var key = key
@@ -229,26 +221,5 @@ extension ApplyContext {
         case .refused(.notExecuted, _): report.skipped += 1
         default: report.noop += 1
         }
-    }
-
-    private func mergeStandard(
-        _ standard: ImportedStandard, at: String, _ report: inout PushReport
-    ) throws(StoreError) {
-        var standard = standard
-        standard.memoryID = try localID(of: standard.memoryID)
-        guard try memory(id: standard.memoryID) != nil, !standard.parent.hasSameBytes(as: standard.namespace) else {
-            report.skipped += 1
-            return
-        }
-        report.standards += 1
-        var parent = standard.parent
-        if parent == nil { parent = try detectedParent(of: standard.namespace) }
-        if let known = try self.standard(of: standard.namespace), known.memoryID.hasSameBytes(as: standard.memoryID),
-            known.parent.hasSameBytes(as: parent)
-        {
-            return
-        }
-        try bindStandard(standard.namespace, to: standard.memoryID, parent: parent, at: at)
-        report.changed += 1
     }
 }

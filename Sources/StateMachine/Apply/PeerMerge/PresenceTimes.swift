@@ -4,7 +4,7 @@
 // deliberately. Deletions and revivals therefore have their own timestamps, which Mneme stores exchange. The later one
 // wins.
 
-/// When an id was deleted, archived or revived.
+/// When an id was deleted, archived or revived. `StandardTimes.swift` uses it for standards too.
 public struct PresenceTime: CommandBody {
     public var id: String
     /// Since 1970 UTC.

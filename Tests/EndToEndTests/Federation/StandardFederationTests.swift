@@ -1,0 +1,72 @@
+import Client
+import JSON
+import Testing
+
+/// Between Mneme stores the later change of a standard wins, in whatever order the changes arrive.
+@Suite(.serialized) struct StandardFederationTests {
+    @Test func `a full copy does not undo the peer's later changes of standards`() async throws {
+        try await MnemePair.run { pair in
+            let old = try await pair[0].remember("old", "anyone may write")
+            let new = try await pair[0].remember("new", "only owners may write")
+            for namespace in ["replaced", "cleared", "again"] { try await bind(namespace, to: old, at: pair[0]) }
+            try await bind("again", to: nil, at: pair[0])
+            try await pair.settle()
+            await pair.stop(1)
+            try await pair.start(1, peers: [])
+            let expected: [String: String?] = ["replaced": new, "cleared": nil, "again": new]
+            for (namespace, id) in expected { try await bind(namespace, to: id, at: pair[1]) }
+            // A third store's standard is not relayed, so its arrival shows that the copy has sent the standards.
+            try await push("third", standard: old, to: pair[0])
+            try await pair[0].forgetPeer(pair.url(1))
+            try await eventually("the copy has arrived") { try await standard(of: "third", at: pair[1]) == old }
+            for (namespace, id) in expected { #expect(try await standard(of: namespace, at: pair[1]) == id) }
+        }
+    }
+
+    @Test func `a standard from a fast clock can be changed, and does not return when it is sent again`() async throws {
+        try await MnemePair.run { pair in
+            let old = try await pair[0].remember("old", "anyone may write")
+            let new = try await pair[0].remember("new", "only owners may write")
+            try await pair.settle()
+            let times: JSONValue = [
+                "standard:a92c36e66a25ee99ff862faa8e87987be6c7cd13c3ee661c400a45b0f1e3b132": "2200-01-01T00:00:00Z"
+            ]
+            for index in 0..<2 { try await push("ops", standard: old, times: times, to: pair[index]) }
+            let changes: [(writer: Int, id: String?)] = [(0, new), (1, nil), (0, new)]
+            for (writer, id) in changes {
+                try await bind("ops", to: id, at: pair[writer])
+                try await pair.settle()
+                for index in 0..<2 {
+                    try await push("ops", standard: old, times: times, to: pair[index])
+                    #expect(try await standard(of: "ops", at: pair[index]) == id)
+                }
+            }
+            // An earlier release sends no time.
+            try await push("ops", standard: old, to: pair[0])
+            #expect(try await standard(of: "ops", at: pair[0]) == old)
+        }
+    }
+
+    private func bind(_ namespace: String, to id: String?, at client: MemoryClient) async throws {
+        let path = "/namespaces/\(namespace)/standard"
+        if let id {
+            #expect(try await client.callAPI("POST", path, ["id": .string(id)]).status == 201)
+        } else {
+            #expect(try await client.callAPI("DELETE", path).status == 200)
+        }
+    }
+
+    private func standard(of namespace: String, at client: MemoryClient) async throws -> String? {
+        try await client.callAPI("GET", "/namespaces/\(namespace)/standard").json["standard_id"]?.stringValue
+    }
+
+    private func push(
+        _ namespace: String, standard id: String, times: JSONValue = [:], to client: MemoryClient
+    ) async throws {
+        let body: JSONValue = [
+            "sender_agent_id": "host:third", "sender_store_id": "third", "memories": [], "revival_times": times,
+            "namespace_meta": [["namespace": .string(namespace), "standard_id": .string(id)]],
+        ]
+        #expect(try await client.callAPI("POST", "/sync/push", body).json["skipped"] == 0)
+    }
+}
