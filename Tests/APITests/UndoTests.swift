@@ -113,6 +113,31 @@ import Testing
         expectSame(await state(), before)
     }
 
+    @Test(arguments: [false, true])
+    func `the plan and the answer name what a deletion took before an import`(deletesAgain: Bool) async throws {
+        let entity = await node.expect(
+            201, "POST entities", "{'canonical_name':'Ada','namespace':'red','aliases':['al']}", by: "red")
+        let id = try #require(entity["entity_id"]?.stringValue)
+        let lost = await store("lost")
+        let relinked = await store("relinked")
+        let hidden = await node.store(201, "hidden", in: "blue", "", by: "blue")
+        func link(_ source: String) async {
+            await node.expect(201, "POST links", "{'source_id':'\(source)','target_id':'\(id)'}", by: "root")
+        }
+        for source in [lost, relinked, hidden] { await link(source) }
+        await remove(id, by: "root")
+        let dates = "'created_at':'2026-01-01T00:00:00Z','updated_at':'2026-01-01T00:00:00Z'"
+        let row = "{'id':'\(id)','namespace':'red','tier':'long','title':'Ada','content':'new',\(dates)}"
+        await node.expect(200, "POST import", "{'memories':[\(row)]}", by: "root")
+        await link(relinked)
+        if deletesAgain { await remove(id, by: "root") }
+        let plan = await node.expect(200, "GET /api/v2/undo?since=2020-01-01&agent_id=root", by: "red")
+        let warning =
+            "the memory was deleted and stored again, so these are not restored: link \(lost) related_to \(id), alias al"
+        expectSame(plan.column("warning", of: "steps"), [warning])
+        expectSame(await revertToFirst(200, id, by: "red")["warning"]?.stringValue, warning)
+    }
+
     @Test func `an undo gives back the aliases of a deleted entity`() async {
         let entity = await node.expect(
             201, "POST entities", "{'canonical_name':'Ada','namespace':'red','aliases':['al']}", by: "red")

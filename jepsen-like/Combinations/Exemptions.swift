@@ -43,7 +43,7 @@ enum Exemptions {
         Tally.use(changes.contains { $0.editedLinks.contains(link) })
     }
 
-    /// In a fleet, the plan warns of a link that cannot come back from another shard (history.md).
+    /// The plan warns of a link to another shard, or of a memory that was deleted and stored again (history.md).
     static func announcesLostLink(_ warning: String) -> Bool {
         Tally.use(warning.contains("link"))
     }

@@ -76,6 +76,11 @@ extension ApplyContext {
         }
     }
 
+    func aliases(deletedBy change: Change) throws(StoreError) -> Set<String> {
+        let rows = try keptState(change.number)?.rows ?? []
+        return Set(rows.filter { $0.tableNumber == Table.aliases.number }.map { $0.values[1].asText })
+    }
+
     /// Passes a link on to its other end, which is deleted too, so that the order of two reverts does not matter.
     private func keep(_ row: DependentRow, with deletion: Change) throws(StoreError) {
         guard let kept = try keptState(deletion.number), mayChange(kept.memory.namespace) else { return }

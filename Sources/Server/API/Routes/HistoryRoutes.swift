@@ -183,7 +183,7 @@ enum HistoryRoutes {
 }
 
 private enum Shapes {
-    static let lostLinks = Shape.text.described("In a fleet, names the links that the revert does not bring back.")
+    static let lostLinks = Shape.text.described("Names the links and aliases that the revert does not bring back.")
 
     static let version = Shape.memory.adding([
         "version": .count, "at": .time, "agent_id": .text.orNull,

@@ -62,11 +62,14 @@ extension MemoryOperations {
         default: result = try pendingResult(committed, .update).value
         }
         let hidden = await warning(ifSuperseded: result, caller)
-        guard let fleet else { return committed.with((result, hidden)) }
         let loss = await readIfPossible("lost links", caller) { [written, fullID] (reader) throws(StoreError) in
             try reader.loss(ofReverting: fullID, to: version, as: written)
         }
-        if let loss = loss ?? nil { return committed.with((result, loss.warning ?? hidden)) }
+        if let loss = loss ?? nil {
+            let warnings = [loss.warning, hidden].compactMap(\.self)
+            return committed.with((result, warnings.isEmpty ? nil : warnings.joined(separator: "; ")))
+        }
+        guard let fleet else { return committed.with((result, hidden)) }
         let isCertain = forecast != nil && !fleet.hidesRows && fleet.epoch == service.fleet()?.epoch
         let doubt = "links to other shards and a namespace there are not restored, and it is unknown if there were any"
         return committed.with((result, forecast?.warning ?? (isCertain ? hidden : doubt)))
