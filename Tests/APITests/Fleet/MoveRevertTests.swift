@@ -59,7 +59,8 @@ import Testing
         let warning = try await plannedStep()?["warning"]
         expectSame(warning?.stringValue?.hasSuffix("\(id) related_to \(other)"), true)
         for _ in 0..<2 { expectSame(try await revert(200, [("Idempotency-Key", "k")])["warning"], warning) }
-        expectSame(try await revert(200)["warning"], nil)
+        // A new revert finds the memory live, and the link still missing.
+        expectSame(try await revert(200)["warning"]?.stringValue?.hasPrefix("the memory was deleted and stored"), true)
     }
 
     @Test func `the answer names a lost link although nothing can be read after the commit`() async throws {
