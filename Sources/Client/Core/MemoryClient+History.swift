@@ -36,7 +36,7 @@ public enum RevertResult: Hashable, Sendable {
     /// A policy requires approval, so the memory has not been changed yet.
     case queued(QueuedAction)
 
-    /// In a fleet, names the links that do not come back with the memory.
+    /// Names the links and aliases that do not come back with the memory.
     public var warning: String? {
         switch self {
         case .reverted(let new): new.memory.fields["warning"]?.stringValue
