@@ -148,7 +148,7 @@ def test_a_list_of_host_names_is_not_a_directory() -> None:
 
 def test_a_partly_failed_call_reports_what_it_did(client: Client, node: Node, name: str) -> None:
     with pytest.raises(mnemedb.InvalidRequest, match="after 1 ") as caught:
-        client.remember_many(["one", {"role": "user", "name": "x" * 70_000, "content": "two"}], namespace=name)
+        client.remember_many(["one", "x" * 70_000, "three"], namespace=name)
     [one] = client.list(namespace=name)
     assert [result.id for result in pickle.loads(pickle.dumps(caught.value)).completed] == [one.id]
 

@@ -100,7 +100,7 @@ export class Memories {
 
   /**
    * Remembers texts or chat messages in order. `role` and `name` become metadata. Tool calls and reasoning are left
-   * out, and `skipped` lists the items that have nothing else. All items are checked first. After a later error the
+   * out, and `skipped` lists the items that have nothing else. Messages are checked first. After a later error the
    * items in its `completed` remain, and repeating the call doubles none.
    */
   async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {

@@ -3,7 +3,7 @@ import { anyText, prose, text } from "./arguments.js";
 import { InvalidRequest } from "./errors.js";
 import type { Fields } from "./types.js";
 
-// The node's rules for a text. They are checked here too, so that a call fails before its first write.
+// The node's rules for a text. Messages are checked here too, so that a call fails before its first write.
 const TEXT_BYTES_MAX = 65_536;
 const CONTROL = /(?![\t\n]|\r\n)\p{Cc}/u;
 
@@ -48,7 +48,8 @@ export function readMessage(item: any, index: number): Fields | undefined {
   try {
     const content = contentOf(message, role !== undefined, name);
     if (!content.trim()) return undefined;
-    check(content.trim(), name);
+    // The node refuses a plain text in its turn, so that the error's `completed` tells which one it was.
+    if (typeof item !== "string") check(content.trim(), name);
     const speaker = message.name?.trim?.() ? prose(message.name, "name") : message.name || undefined;
     const metadata = role === undefined ? undefined : { role: text(role, "role"), name: speaker };
     return { content: prose(content, name), metadata };

@@ -68,7 +68,9 @@ describe("a store", () => {
       { role: "assistant", parts },
     ];
     const scope = { namespace: "history" };
-    await assert.rejects(db.rememberMany([...history, "é".repeat(32_769)], scope), /item 5 exceeds/);
+    const long = "é".repeat(32_769);
+    await assert.rejects(db.rememberMany(["one", long], { namespace: "texts" }), /after 1 /);
+    await assert.rejects(db.rememberMany([...history, { role: "user", content: long }], scope), /item 5 exceeds/);
     assert.equal(await db.count(scope), 0);
     assert.deepEqual((await db.rememberMany(history, scope)).skipped, [1, 2, 3]);
     const said = (await db.list(scope)).map(({ metadata, content }) => `${metadata.role}: ${content}`);

@@ -256,7 +256,7 @@ class Memories:
     ) -> RememberedList:
         """Remembers texts or chat messages in order, each as one memory. A message's role and name become metadata.
 
-        Tool calls and reasoning are left out, and `skipped` lists the items that have nothing else. All items are
+        Tool calls and reasoning are left out, and `skipped` lists the items that have nothing else. Messages are
         checked first. After a later error the earlier ones stay stored, and its `completed` has their results.
         Repeating the call doubles none.
         """

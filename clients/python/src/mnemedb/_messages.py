@@ -9,7 +9,7 @@ from ._arguments import WrongType
 from ._errors import InvalidRequest
 from ._values import given, well_formed
 
-# The node's rules for a text. They are checked here too, so that a call fails before its first write.
+# The node's rules for a text. Messages are checked here too, so that a call fails before its first write.
 _TEXT_BYTES_MAX = 65_536
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]|\r(?!\n)")
 
@@ -64,6 +64,9 @@ def _checked_text(content: Any, number: int) -> str:
 
 def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
     """Returns the text and the metadata of an item of `remember_many`, or None if it is to be skipped."""
+    if isinstance(item, str) and item.strip():
+        # The node refuses a plain text in its turn, so that the error's `completed` tells which one it was.
+        return item, {}
     role = _field(item, "role") or _ROLES.get(str(_field(item, "type", "kind")))
     if role and isinstance(item, Mapping) and item.keys() == {"type", "data"}:
         # This is how LangChain saves a message.
@@ -71,7 +74,7 @@ def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
     names = ("content", "parts", "tool_calls", "function_call")
     if role and any(name in item if isinstance(item, Mapping) else hasattr(item, name) for name in names):
         content = _field(item, "content", "parts", "refusal")
-    elif _field(item, "type") or (isinstance(item, str) and item.strip()):
+    elif _field(item, "type"):
         content = item
     else:
         raise WrongType(f"item {number} must be a text that is not blank, or a message with role and content", 400)
