@@ -33,6 +33,27 @@ import Testing
         #expect(ticksInOffice(beside: WorkReport(), matched: 1) == options.stallTicks)
     }
 
+    @Test(arguments: [StepDownReason.slowLog, .slowApply])
+    func `a voter that finishes the same slow work first does not count as faster`(reason: StepDownReason) {
+        var options = options
+        options.stallTicks = 1_000
+        var node = CoreDriver(options: options)
+        node.lead()
+        node.diskIsFast = reason == .slowApply
+        node.propose(1)
+        var ticks: UInt32 = 0
+        while node.core.role == .leader, !node.core.status.isTransferring, ticks < 1_000 {
+            let waited = ticks <= 100 ? ticks : 0
+            let work =
+                reason == .slowLog ? WorkReport(writeTicks: waited, applyTicks: ticks) : WorkReport(applyTicks: waited)
+            node.receive(.heartbeatReply(HeartbeatReply(round: 0, matched: LogIndex(2), work: work)), term: 1)
+            node.tick()
+            ticks += 1
+        }
+        #expect(node.core.stepDownReason == reason)
+        #expect(ticks == 400)
+    }
+
     @Test func `a slow write is forgotten after a long time without work`() {
         var timer = WaitTimer()
         for _ in 0..<30 { timer.tick(position: 0, next: 1, memoryTicks: 5) }

@@ -45,6 +45,8 @@ public struct Progress: Hashable, Sendable {
     var storing = WaitTimer()
     /// The peer's last report on its own work.
     var work = WorkReport()
+    /// The longest times that the peer has reported while the leader was waiting for its own current write and backlog.
+    var slowestWork = WorkReport()
 
     /// Whether a probe is in flight. Used only in the `probe` state.
     package var probeOutstanding = false

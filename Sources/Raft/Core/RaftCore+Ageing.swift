@@ -21,6 +21,7 @@ extension RaftCore {
             peers[index].silentTicks = isSilent ? options.electionTimeoutTicks : 0
             peers[index].steadyTicks = 0
             peers[index].storing = WaitTimer()
+            peers[index].slowestWork = WorkReport()
             peers[index].failedTransfers = 0
             peers[index].sentAtPreviousHeartbeat = .zero
             peers[index].sentAtLastHeartbeat = .zero

@@ -14,6 +14,7 @@ extension RaftCore {
     mutating func tickPeer(at peerIndex: Int) {
         peers[peerIndex].silentTicks += 1
         peers[peerIndex].storing.tick(position: peers[peerIndex].match.rawValue, next: log.lastIndex.rawValue)
+        recordSlowestWork(ofPeerAt: peerIndex)
         if peers[peerIndex].isLearner { tickCatchUp(at: peerIndex) }
         peers[peerIndex].waitedTicks += 1
         let waited = peers[peerIndex].waitedTicks

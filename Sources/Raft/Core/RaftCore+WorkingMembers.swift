@@ -140,10 +140,20 @@ extension RaftCore {
 
     func isWorking(peerAt peerIndex: Int) -> Bool { !isSilent(peerAt: peerIndex) && stall(ofPeerAt: peerIndex) == nil }
 
+    /// A peer that finishes the same slow work just before this node soon reports short times again, but is no faster.
+    /// The recorded times never exceed this node's own waits, so they end with those.
+    mutating func recordSlowestWork(ofPeerAt peerIndex: Int) {
+        let latest = peers[peerIndex].work
+        let slowest = peers[peerIndex].slowestWork
+        peers[peerIndex].slowestWork = WorkReport(
+            writeTicks: min(max(latest.writeTicks, slowest.writeTicks), UInt32(clamping: work.write.waitedTicks)),
+            applyTicks: min(max(latest.applyTicks, slowest.applyTicks), UInt32(clamping: work.backlog.waitedTicks)))
+    }
+
     /// Returns true if the peer could lead in place of this node, whose own work has been waiting for `ticks`.
     func isFasterVoter(peerAt peerIndex: Int, in delay: (WorkReport) -> UInt32, than ticks: Int) -> Bool {
         !peers[peerIndex].isLearner && peers[peerIndex].departure == nil && isWorking(peerAt: peerIndex)
-            && Self.speedupMin * Int(delay(peers[peerIndex].work)) <= ticks
+            && Self.speedupMin * Int(max(delay(peers[peerIndex].work), delay(peers[peerIndex].slowestWork))) <= ticks
             && peers[peerIndex].storing.waitedTicks < options.electionTimeoutTicks
     }
 
