@@ -74,6 +74,10 @@ STEPS = [
 
     # Under the fault `overload`, five nodes need all cores to meet their deadlines.
     campaign("chaos", "--seconds 10", Load.EXCLUSIVE),
+    # Three nodes get the largest bulk stores.
+    Step(
+        "overload", f"{HARNESS} run --faults overload --workload counter --nodes 3 --seconds 10",
+        Load.EXCLUSIVE),
     # `chaos` runs some of the same cases, in the default directory.
     campaign("cases", "--results .build/jepsen-cases"),
     campaign("power", "--cycles 10"),

@@ -7,10 +7,13 @@ import Randomness
 /// Every memory must be stored once. Meanwhile every node must stay ready and serve small reads, and a lease must last.
 struct OverloadNemesis: Nemesis {
     let name = "overload"
-    let summary = "32 clients each store 1,000 memories of 1.4 KB at once"
+    let summary = "parallel bulk stores write 32,000 memories of 1.4 KB at once"
     let holdMilliseconds = 0...0
-    private static let clients = 32
-    private static let memoriesPerClient = 1_000
+    private static let memoryCount = 32_000
+
+    /// A read can wait behind one bulk store from each node, and here all nodes share the cores that apply them. With
+    /// five nodes on two slow cores, stores of 1,000 would outlast the read's timeout ("Large writes" in limits.md).
+    private static func bulkSize(nodeCount: Int) -> Int { nodeCount <= 3 ? 1_000 : 400 }
 
     /// The results of one kind of small request.
     private struct Tally {
@@ -25,7 +28,8 @@ struct OverloadNemesis: Nemesis {
         let nodes = Targets.running(bed)
         let endpoints = nodes.map(bed.database.endpoint)
         let namespace = "import-\(bed.uniqueNumber())"
-        let requests = (0..<Self.clients).map { Self.bulkStore(namespace, client: $0, &rng) }
+        let size = Self.bulkSize(nodeCount: nodes.count)
+        let requests = (0..<Self.memoryCount / size).map { Self.bulkStore(namespace, client: $0, size: size, &rng) }
         let lease = "/api/v2/leases/\(namespace)"
         guard let first = endpoints.first,
             let token = await NodeConnection(first).json(.post(lease, ["ttl_secs": 10]).by("importer"))?["token"]
@@ -65,9 +69,8 @@ struct OverloadNemesis: Nemesis {
         let listed = await NodeConnection(endpoints[0]).json(ClientRequest(method: "GET", target: "/api/v1/namespaces"))
         let row = listed?["namespaces"]?.arrayValue?.first { $0["namespace"]?.stringValue == namespace }
         let stored = row?["count"]?.integerValue ?? 0
-        if created != clients * memoriesPerClient || stored != created {
-            failures.append(
-                "\(created) of \(clients * memoriesPerClient) memories were acknowledged, and \(stored) found")
+        if created != memoryCount || stored != created {
+            failures.append("\(created) of \(memoryCount) memories were acknowledged, and \(stored) found")
         }
         evidence["failures"] = .array(failures.map(JSONValue.string))
         return .object(evidence)
@@ -90,10 +93,11 @@ struct OverloadNemesis: Nemesis {
         return tally
     }
 
-    private static func bulkStore(_ namespace: String, client: Int, _ rng: inout SplitMix64) -> ClientRequest {
+    private static func bulkStore(_ namespace: String, client: Int, size: Int, _ rng: inout SplitMix64) -> ClientRequest
+    {
         let sentences = (0..<500).map { _ in (0..<20).map { _ in "w\(rng.next(below: 90_000))" }.joined(separator: " ")
         }
-        let memories = (0..<memoriesPerClient).map { number -> JSONValue in
+        let memories = (0..<size).map { number -> JSONValue in
             let content = (0..<10).map { _ in rng.pick(sentences) }.joined(separator: ". ")
             return [
                 "title": .string("\(client)-\(number)"), "content": .string(content), "namespace": .string(namespace),

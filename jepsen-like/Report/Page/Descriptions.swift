@@ -51,7 +51,7 @@ struct FaultDescription {
         "hung-minority": FaultDescription("a disk hung", "No sync completed on a minority of the nodes."),
         "hung-majority": FaultDescription("most disks hung", "No sync completed on a majority of the nodes."),
         "narrow-link": FaultDescription("a link was narrow", "A follower got a snapshot at 3 Mbit/s."),
-        "overload": FaultDescription("an import ran", "32 clients each stored 1,000 memories at once."),
+        "overload": FaultDescription("an import ran", "Many clients stored 32,000 memories at once."),
         "disk-stall": FaultDescription("a disk was slow", "Disk syncs on a node stalled for up to a few seconds."),
         "sync-error": FaultDescription(
             "a disk sync failed", "A disk sync returned an error, and the unsynced data was lost."),
