@@ -113,8 +113,10 @@ import Testing
         expectSame(await state(), before)
     }
 
-    @Test(arguments: [false, true])
-    func `the plan and the answer name what a deletion took before an import`(deletesAgain: Bool) async throws {
+    @Test(arguments: [false, true], [false, true])
+    func `the plan and the answer name what a deletion took before an import`(
+        deletesAgain: Bool, readsFailAfterCommit: Bool
+    ) async throws {
         let entity = await node.expect(
             201, "POST entities", "{'canonical_name':'Ada','namespace':'red','aliases':['al']}", by: "red")
         let id = try #require(entity["entity_id"]?.stringValue)
@@ -135,7 +137,19 @@ import Testing
         let warning =
             "the memory was deleted and stored again, so these are not restored: link \(lost) related_to \(id), alias al"
         expectSame(plan.column("warning", of: "steps"), [warning])
+        if readsFailAfterCommit { node.service.failReadsAfterNextWrite(.unavailable(reason: "busy")) }
         expectSame(await revertToFirst(200, id, by: "red")["warning"]?.stringValue, warning)
+    }
+
+    @Test func `a revert does not warn of a link that came back and was then removed`() async {
+        let id = await store("target")
+        let link = "{'source_id':'\(await store("source"))','target_id':'\(id)','relation':'related_to'}"
+        await node.expect(201, "POST links", link, by: "red")
+        await remove(id)
+        await revertToFirst(200, id)
+        await node.expect(200, "DELETE links", link, by: "red")
+        await update(id, "{'content':'new'}")
+        expectSame(await revertToFirst(200, id)["warning"], nil)
     }
 
     @Test func `an undo gives back the aliases of a deleted entity`() async {

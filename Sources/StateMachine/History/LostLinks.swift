@@ -49,6 +49,7 @@ extension ApplyContext {
         var names: [String] = []
         for link in try links(deletedWith: id, through: deletion.version) where !restored.contains(link) {
             guard try !has(.links, key: link.values), try !has(.archivedLinks, key: link.values) else { continue }
+            guard try !database.wasUnlinked(link, after: deletion) else { continue }
             let other = link.sourceID.hasSameBytes(as: id) ? link.targetID : link.sourceID
             var place = try memory(id: other).map { Change.Place(of: $0.memory) }
             if place == nil { place = try lastPlace(of: other) }
@@ -85,6 +86,16 @@ extension ApplyContext {
 }
 
 extension Database {
+    /// Whether a client or a peer has removed the link itself since the change.
+    fileprivate func wasUnlinked(_ link: LinkKey, after change: Change) throws(StoreError) -> Bool {
+        try row(
+            """
+            SELECT 1 FROM changes WHERE id = ?1 AND other = ?2 AND detail = ?3 AND number > ?4
+            AND kind = \(ChangeKind.unlinked.rawValue) AND origin IS NOT ?5 LIMIT 1
+            """, link.values + [.integer(change.number), .text(Change.cascade)]
+        ) { _ in true } ?? false
+    }
+
     /// Returns the first deletion after the version `earlier` and the last write, unless they are the same change.
     fileprivate func overwrittenDeletion(
         of id: String, after earlier: UInt64, through version: UInt64

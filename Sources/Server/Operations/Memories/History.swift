@@ -41,12 +41,8 @@ extension MemoryOperations {
         var fullID = target.id
         // The history may be gone or unreadable after the commit, so the warning is read before it too.
         let fleet = service.fleet()
-        var forecast: RevertLoss?
-        if fleet != nil {
-            forecast = try await query("lost links", caller, needs: .write) { [fullID] (reader, _) throws(StoreError) in
-                try reader.loss(ofReverting: fullID, to: version, as: nil)
-            }.value
-        }
+        if fleet != nil { try await barrier(caller.consistency, caller) }
+        let forecast = await loss(ofReverting: fullID, to: version, as: nil, caller)
         let now = try await synchronizedNow()
         let command = RevertCommand(
             id: target.id, version: version, expectedVersion: expectedVersion,
@@ -62,17 +58,23 @@ extension MemoryOperations {
         default: result = try pendingResult(committed, .update).value
         }
         let hidden = await warning(ifSuperseded: result, caller)
-        let loss = await readIfPossible("lost links", caller) { [written, fullID] (reader) throws(StoreError) in
-            try reader.loss(ofReverting: fullID, to: version, as: written)
+        let actual = await loss(ofReverting: fullID, to: version, as: written, caller)
+        var lost = (actual ?? forecast)?.warning
+        if actual == nil, lost == nil, let fleet,
+            forecast == nil || fleet.hidesRows || fleet.epoch != service.fleet()?.epoch
+        {
+            lost = "links to other shards and a namespace there are not restored, and it is unknown if there were any"
         }
-        if let loss = loss ?? nil {
-            let warnings = [loss.warning, hidden].compactMap(\.self)
-            return committed.with((result, warnings.isEmpty ? nil : warnings.joined(separator: "; ")))
-        }
-        guard let fleet else { return committed.with((result, hidden)) }
-        let isCertain = forecast != nil && !fleet.hidesRows && fleet.epoch == service.fleet()?.epoch
-        let doubt = "links to other shards and a namespace there are not restored, and it is unknown if there were any"
-        return committed.with((result, forecast?.warning ?? (isCertain ? hidden : doubt)))
+        let warnings = [lost, hidden].compactMap(\.self)
+        return committed.with((result, warnings.isEmpty ? nil : warnings.joined(separator: "; ")))
+    }
+
+    private func loss(
+        ofReverting id: String, to version: UInt64, as written: UInt64?, _ caller: Caller
+    ) async -> RevertLoss? {
+        await readIfPossible("lost links", caller) { (reader) throws(StoreError) in
+            try reader.loss(ofReverting: id, to: version, as: written)
+        } ?? nil
     }
 
     private func warning(ifSuperseded result: Governed<Memory>, _ caller: Caller) async -> String? {
