@@ -14,6 +14,8 @@ struct FullCopyCursor: Hashable, Sendable {
     }
     /// Pages are small, because a peer commits items one by one and a new write must wait for the page in flight.
     private static let pageMax = 100
+    /// Each standard or clear also costs up to two reads at the peer.
+    private static let standardsPageMax = 4
 
     /// The number of the newest change when the copy started. Later changes come from the change stream.
     let through: Int64
@@ -115,14 +117,14 @@ struct FullCopyCursor: Hashable, Sendable {
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.standards, [])) }
             return (items, at(.links, [last.sourceID, last.targetID, last.relation]))
         case .standards:
-            let found = try reader.standardBindings(after: field(0), limit: Self.pageMax)
+            let found = try reader.standardBindings(after: field(0), limit: Self.standardsPageMax)
             var items: [PushItem] = []
             for binding in found {
                 var set = Change(number: through, kind: .standardSet, id: binding.namespace)
                 set.origin = try reader.lastOrigin(of: set)
-                items += try reader.localOnlyPushItems(set)
+                items += try reader.localOnlyPushItems(set).map { $0.resent(from: Timestamp.parse(binding.updatedAt)) }
             }
-            guard found.count == Self.pageMax, let last = found.last else { return (items, at(.pendings, [])) }
+            guard found.count == Self.standardsPageMax, let last = found.last else { return (items, at(.pendings, [])) }
             return (items, at(.standards, [last.namespace]))
         case .pendings:
             let found = try reader.pendingActions(status: nil, limit: Self.pageMax, before: Int64(field(0)))
@@ -136,14 +138,17 @@ struct FullCopyCursor: Hashable, Sendable {
     /// field of the first stage, because a leader of an earlier release abandons a copy whose stage it does not know.
     private func bindingRemovals(_ reader: StoreReader) throws(StoreError) -> ([PushItem], FullCopyCursor?)? {
         guard field(2).isEmpty else { return nil }
-        let removals = try reader.bindingRemovals(after: Int64(field(3)) ?? Int64(field(0)) ?? 0, limit: Self.pageMax)
+        let found = try reader.bindingRemovals(after: Int64(field(3)) ?? Int64(field(0)) ?? 0, limit: Self.pageMax)
+        let clears = found.indices.filter { found[$0].kind == .standardCleared }
+        let removals = found.prefix(clears.dropFirst(Self.standardsPageMax).first ?? found.count)
         guard let last = removals.last else { return nil }
         var items: [PushItem] = []
         for var removal in removals {
+            let time = removal.kind == .standardCleared ? removal.atNanoseconds : nil
             // The time at which another store's removal arrived here must not order it at the peer.
             if removal.origin != nil { removal.atNanoseconds = 0 }
             removal.origin = nil
-            items += try reader.localOnlyPushItems(removal)
+            items += try reader.localOnlyPushItems(removal).map { $0.resent(from: time) }
         }
         return (PushItem.merging(items), at(.tombstones, [field(0), field(1), "", "\(last.number)"]))
     }

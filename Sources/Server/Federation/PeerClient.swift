@@ -14,7 +14,7 @@ package struct PeerRequest: Sendable {
     var timeoutMilliseconds: Int64 = 0
 }
 
-/// Calls the sync routes of one peer. From the responses it learns the kind of store and adapts its request timeout.
+/// Sends requests to one peer. From the responses it learns the kind of store and adapts its request timeout.
 package final class PeerClient: Sendable {
     /// Sends one request. The server uses `PeerConnection`, and the federation simulator supplies its own.
     package typealias Transport = @Sendable (PeerRequest) async throws(ExchangeError) -> HTTPResponse
@@ -75,6 +75,12 @@ package final class PeerClient: Sendable {
         // Detect the kind of store from the body, since a proxy may drop headers. Only Mneme returns `after_id`.
         setKind(page["after_id"] == nil ? .legacy : .mneme(storeID: page["store_id"]?.stringValue))
         return (response, page)
+    }
+
+    /// Reads from a client route. This leaves the timeout as it is, because a push may be much slower than a read.
+    func get(_ target: String) async throws(ExchangeError) -> HTTPResponse {
+        let timeout = state.withLock { $0.timeout }
+        return try await transport(PeerRequest(method: "GET", target: target, timeoutMilliseconds: timeout))
     }
 
     private func setKind(_ kind: Kind) { state.withLock { $0.kind = kind } }

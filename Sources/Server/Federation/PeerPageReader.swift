@@ -131,7 +131,7 @@ struct PeerPageReader {
     }
 
     /// Percent-encodes a query value. Timestamps contain `+`, which would otherwise be decoded as a space.
-    private static func escaped(_ text: String) -> String {
+    static func escaped(_ text: String) -> String {
         var result = ""
         for byte in text.utf8 {
             let isPlain = Character(Unicode.Scalar(byte)).isLetter && byte < 0x80

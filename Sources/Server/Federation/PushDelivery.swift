@@ -152,7 +152,7 @@ struct PushDelivery: Sendable {
         }
     }
 
-    private func acceptsEmptyPush() async throws(PeerFailure) -> Bool {
+    func acceptsEmptyPush() async throws(PeerFailure) -> Bool {
         do throws(ExchangeError) {
             return Self.report(try await post(body([], isDryRun: false), nil, 0)) != nil
         } catch {

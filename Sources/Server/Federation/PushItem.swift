@@ -45,6 +45,8 @@ package struct PushItem: Hashable, Sendable {
     var presenceTime: PresenceTime?
     /// The peer may have the memory under a previous title, which a v0.6.3 node cannot change.
     var isOutdatedAtPeer = false
+    /// For a standard or clear that is resent, as by a full copy: when this store made or received the change.
+    var originalTime: Int64?
 
     init(_ list: PushList, _ change: Change, id: String, json: [UInt8]) {
         self.list = list
@@ -56,6 +58,12 @@ package struct PushItem: Hashable, Sendable {
 
     /// When the first of its changes arrived here; nil unless all of them came from other stores.
     var relayedAt: Int64? { changes.allSatisfy { $0.origin != nil } ? changes.first?.atNanoseconds : nil }
+
+    func resent(from time: Int64?) -> PushItem {
+        var item = self
+        item.originalTime = time
+        return item
+    }
 
     func deadLetters(_ reason: String) -> [DeadLetter] {
         changes.map {

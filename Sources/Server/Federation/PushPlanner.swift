@@ -24,6 +24,7 @@ package struct PushPlanner: Sendable {
 
     private let peer: PeerContext
     private let delivery: PushDelivery
+    private let filter: StandardFilter
     /// Relayed rows that wait for their delay to pass.
     private var postponed: [PushItem] = []
     /// When a v0.6.3 node confirmed the restore of each memory.
@@ -39,6 +40,7 @@ package struct PushPlanner: Sendable {
             prerequisites: { item async throws(PeerFailure) in
                 try await peer.read { (reader) throws(StoreError) in try reader.prerequisites(of: item) }
             })
+        filter = StandardFilter(peer, delivery: delivery)
     }
 
     /// The nanoseconds until the first postponed row is due, or nil if no row is postponed.
@@ -113,9 +115,9 @@ package struct PushPlanner: Sendable {
         let remoteRows = try await fetchRemoteRows(page)
         if let storeID = peer.client.kind.storeID {
             let origin = Change.origin(ofStore: storeID)
-            return (try await delivery.deliver(page.filter { !$0.changes.allSatisfy { $0.origin == origin } }), [])
+            return (try await filter.deliver(page.filter { !$0.changes.allSatisfy { $0.origin == origin } }), [])
         }
-        guard peer.client.kind != .unknown else { return (try await delivery.deliver(page), []) }
+        guard peer.client.kind != .unknown else { return (try await filter.deliver(page), []) }
         var items = try await mergeNewerRows(remoteRows, into: page)
         // An earlier Mneme release handles renames itself, and would treat the deletion as permanent.
         if peer.client.kind != .legacy { for index in items.indices { items[index].isOutdatedAtPeer = false } }
@@ -155,7 +157,7 @@ package struct PushPlanner: Sendable {
             : try await peer.read { [replaced] (reader) throws(StoreError) in
                 try reader.dependents(of: replaced)
             }
-        return (removal.refused + (try await delivery.deliver(PushItem.merging(items + dependents))), later)
+        return (removal.refused + (try await filter.deliver(PushItem.merging(items + dependents))), later)
     }
 
     /// Fetches the peer's rows of the memories that are relayed or to be replaced. The response also reveals the kind

@@ -87,7 +87,9 @@ extension StoreReader {
             guard let change = item.changes.first(where: { $0.detail == Change.renamed }) ?? item.changes.first else {
                 continue
             }
-            found += try standardBindings(ofMemory: item.id).map { .standard($0, change) }
+            found += try standardBindings(ofMemory: item.id).map {
+                PushItem.standard($0, change).resent(from: Timestamp.parse($0.updatedAt))
+            }
             found += try links(of: item.id).map { link in
                 let key = LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation)
                 return .link(LinkRow(key: key, createdAt: link.createdAt), change)

@@ -1,8 +1,9 @@
 import Client
 import JSON
+import LegacyPeer
 import Testing
 
-/// Between Mneme stores the later change of a standard wins, in whatever order the changes arrive.
+/// The later change of a standard wins, in whatever order the changes arrive.
 @Suite(.serialized) struct StandardFederationTests {
     @Test func `a full copy does not undo the peer's later changes of standards`() async throws {
         try await MnemePair.run { pair in
@@ -20,6 +21,30 @@ import Testing
             try await pair[0].forgetPeer(pair.url(1))
             try await eventually("the copy has arrived") { try await standard(of: "third", at: pair[1]) == old }
             for (namespace, id) in expected { #expect(try await standard(of: namespace, at: pair[1]) == id) }
+        }
+    }
+
+    @Test func `a full copy replaces a legacy node's earlier standard, and keeps its later ones`() async throws {
+        try await Mesh.run(Mesh.Options(peers: 1)) { mesh in
+            let peer = mesh.peers[0]
+            let earlier = try await mesh.client.remember("earlier")
+            let own = try await mesh.client.remember("own")
+            for namespace in ["a%2Freplaced", "cleared", "outdated"] {
+                try await bind(namespace, to: own, at: mesh.client)
+            }
+            try await bind("cleared", to: nil, at: mesh.client)
+            try peer.setPeers([])
+            let later = try await peer.remember("later")
+            for (namespace, id) in ["a%2Freplaced": later, "cleared": later, "outdated": earlier] {
+                let reply = try await peer.call("POST", "/api/v1/namespaces/\(namespace)/standard", ["id": .string(id)])
+                #expect(reply.status == 201)
+            }
+            func standards() -> [String: String] {
+                Dictionary(uniqueKeysWithValues: peer.standards.map { ($0.namespace, $0.standardID) })
+            }
+            try await mesh.client.forgetPeer(peer.url)
+            try await eventually("the copy has arrived") { standards()["outdated"] == own }
+            #expect(standards() == ["a/replaced": later, "cleared": later, "outdated": own])
         }
     }
 
