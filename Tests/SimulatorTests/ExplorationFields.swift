@@ -65,7 +65,7 @@ extension RaftCore {
         "departure", "incarnation", "featureLevelMax", "steadyTicks", "probeOutstanding", "waitedTicks", "sentCommit",
         "confirmedRound", "promisedRound", "isRejectingEntries", "storageIsLow",
         // Timers and randomness, which are reset to fixed values.
-        "failedTransfers", "sentAtPreviousHeartbeat", "sentAtLastHeartbeat", "storing", "work",
+        "failedTransfers", "sentAtPreviousHeartbeat", "sentAtLastHeartbeat", "storing", "work", "slowestWork",
     ]
     private static let readFields = [
         "waiting", "underLeaderLease", "remoteWaiting", "confirming", "remoteConfirming", "confirmingIndex",
