@@ -45,6 +45,8 @@ import Testing
         // Tier: release
         var options = Mesh.Options()
         options.quorum = 1
+        // This is also the timeout of a pull.
+        options.configure = { $1.quorumTimeout = Self.transferTimeout }
         try await Mesh.run(options) { mesh in
             let (receiving, reading) = (mesh.peers[0], mesh.peers[1])
             reading.inject(PeerFault(.unauthorized))

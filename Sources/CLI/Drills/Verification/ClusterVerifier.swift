@@ -10,6 +10,8 @@ import Posix
 public struct ClusterVerifier: Sendable {
     /// The page size for listings, which is the largest that the API allows.
     private static let pageRows = 1000
+    /// A page can have many megabytes, for which the timeout of a status poll is too short.
+    private static let pageMilliseconds: Int64 = 30_000
 
     private let poller: ClusterPoller
     private let settleLimit: Duration
@@ -126,7 +128,7 @@ public struct ClusterVerifier: Sendable {
             let request = ClientRequest(
                 method: "GET", target: "/api/v1/memories" + query.text,
                 headers: [ClientRequest.Header("X-Consistency", ReadLevel.stale.rawValue)])
-            let result = try await client.sendOnce(request, to: index)
+            let result = try await client.sendOnce(request, to: index, timeoutMilliseconds: Self.pageMilliseconds)
             let page = try client.page(from: result, member: "memories")
             rows += page.memories
             if page.memories.count < ClusterVerifier.pageRows { return rows }
