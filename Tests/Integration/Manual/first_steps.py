@@ -81,7 +81,8 @@ class Reader:
             ["script", "--quiet", "--return", "--command", script, "/dev/null"], env=self.sandbox.environment,
             input="y\n" * ("mcp install" in command), capture_output=True, text=True, timeout=300)
         assert result.returncode == 0, result.stdout
-        return result.stdout
+        # A slow command shows its progress and then erases it. Text mode has turned the carriage return into a newline.
+        return re.sub(r".*\n\x1b\[K", "", result.stdout)
 
     def type(self, command):
         print("$", command, flush=True)
