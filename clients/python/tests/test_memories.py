@@ -178,10 +178,10 @@ def test_many_texts_and_messages(client: Client, name: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["\x1b[31mfailed", "50%\r100%", "é" * 32_769], ids=["colour", "return", "long"])
-def test_a_text_that_cannot_be_stored_is_found_before_the_first_write(client: Client, name: str, text: str) -> None:
-    with pytest.raises(mnemedb.InvalidRequest, match="item 1"):
-        client.remember_many(["one", {"role": "user", "content": text}], namespace=name)
-    assert client.count(namespace=name) == 0
+def test_a_text_that_cannot_be_stored_is_refused_in_its_turn(client: Client, name: str, text: str) -> None:
+    with pytest.raises(mnemedb.InvalidRequest, match="after 1 of 2"):
+        client.remember_many(["two", {"role": "user", "content": text}], namespace=name)
+    assert client.count(namespace=name) == 1
     assert client.remember_many(["a\r\nb", {"role": "tool", "content": text}, "two"], namespace=name).skipped == [1]
     assert client.count(namespace=name) == 2
 

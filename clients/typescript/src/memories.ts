@@ -100,8 +100,8 @@ export class Memories {
 
   /**
    * Remembers texts or chat messages in order. `role` and `name` become metadata. Tool calls and reasoning are left
-   * out, and `skipped` lists the items that have nothing else. Messages are checked first. After a later error the
-   * items in its `completed` remain, and repeating the call doubles none.
+   * out, and `skipped` lists the items that have nothing else. After an error the items in its `completed` remain,
+   * and repeating the call doubles none.
    */
   async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {
     const shared = await this.#withoutAuthor(fields(options, REMEMBER), options);

@@ -3,7 +3,7 @@ import { anyText, prose, text } from "./arguments.js";
 import { InvalidRequest } from "./errors.js";
 import type { Fields } from "./types.js";
 
-// The node's rules for a text. Messages are checked here too, so that a call fails before its first write.
+// The node's rules for a text. A tool's result that breaks them is skipped. The node refuses any other text in its turn.
 const TEXT_BYTES_MAX = 65_536;
 const CONTROL = /(?![\t\n]|\r\n)\p{Cc}/u;
 
@@ -45,16 +45,16 @@ export function readMessage(item: any, index: number): Fields | undefined {
   const role = item?.role ?? ROLES.get(item?.getType?.() ?? item?.type);
   // LangChain saves the fields of a message in `data`.
   const message = role && Object.keys(item).sort().join() === "data,type" ? item.data : item;
+  const isTool = role === "tool" || role === "function";
   try {
     const content = contentOf(message, role !== undefined, name);
     if (!content.trim()) return undefined;
-    // The node refuses a plain text in its turn, so that the error's `completed` tells which one it was.
-    if (typeof item !== "string") check(content.trim(), name);
+    if (isTool) check(content.trim(), name);
     const speaker = message.name?.trim?.() ? prose(message.name, "name") : message.name || undefined;
     const metadata = role === undefined ? undefined : { role: text(role, "role"), name: speaker };
     return { content: prose(content, name), metadata };
   } catch (error) {
-    if (role !== "tool" && role !== "function") throw error;
+    if (!isTool) throw error;
     process.emitWarning(`skipped a tool's result: ${(error as Error).message}`, "MnemeWarning");
     return undefined;
   }

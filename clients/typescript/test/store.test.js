@@ -70,8 +70,8 @@ describe("a store", () => {
     const scope = { namespace: "history" };
     const long = "é".repeat(32_769);
     await assert.rejects(db.rememberMany(["one", long], { namespace: "texts" }), /after 1 /);
-    await assert.rejects(db.rememberMany([...history, { role: "user", content: long }], scope), /item 5 exceeds/);
-    assert.equal(await db.count(scope), 0);
+    await assert.rejects(db.rememberMany([...history, { role: "user", content: long }], scope), /after 2 of 3/);
+    assert.equal(await db.count(scope), 2);
     assert.deepEqual((await db.rememberMany(history, scope)).skipped, [1, 2, 3]);
     const said = (await db.list(scope)).map(({ metadata, content }) => `${metadata.role}: ${content}`);
     assert.deepEqual(said.sort(), ["assistant: It is mild", "user: Is it cold?"]);

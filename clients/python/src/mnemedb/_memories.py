@@ -256,9 +256,8 @@ class Memories:
     ) -> RememberedList:
         """Remembers texts or chat messages in order, each as one memory. A message's role and name become metadata.
 
-        Tool calls and reasoning are left out, and `skipped` lists the items that have nothing else. Messages are
-        checked first. After a later error the earlier ones stay stored, and its `completed` has their results.
-        Repeating the call doubles none.
+        Tool calls and reasoning are left out, and `skipped` lists the items that have nothing else. After an error the
+        earlier items stay stored, and its `completed` has their results. Repeating the call doubles none.
         """
         messages = [read_message(item, number) for number, item in enumerate(items)]
         tags = text_list(tags)

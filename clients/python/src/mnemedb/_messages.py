@@ -9,7 +9,7 @@ from ._arguments import WrongType
 from ._errors import InvalidRequest
 from ._values import given, well_formed
 
-# The node's rules for a text. Messages are checked here too, so that a call fails before its first write.
+# The node's rules for a text. A tool's result that breaks them is skipped. The node refuses any other text in its turn.
 _TEXT_BYTES_MAX = 65_536
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]|\r(?!\n)")
 
@@ -53,19 +53,16 @@ def _texts(content: Any, number: int) -> list[str]:
     return _texts(_field(content, *names) or "", number)
 
 
-def _checked_text(content: Any, number: int) -> str:
-    text = well_formed("\n".join([] if content is None else _texts(content, number)))
+def _check(text: str, number: int) -> None:
     if len(text.strip().encode()) > _TEXT_BYTES_MAX:
         raise InvalidRequest(f"item {number} exceeds {_TEXT_BYTES_MAX} bytes", 400)
     if control := _CONTROL.search(text.strip()):
         raise InvalidRequest(f"item {number} contains the control character U+{ord(control[0]):04X}", 400)
-    return text
 
 
 def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
     """Returns the text and the metadata of an item of `remember_many`, or None if it is to be skipped."""
     if isinstance(item, str) and item.strip():
-        # The node refuses a plain text in its turn, so that the error's `completed` tells which one it was.
         return item, {}
     role = _field(item, "role") or _ROLES.get(str(_field(item, "type", "kind")))
     if role and isinstance(item, Mapping) and item.keys() == {"type", "data"}:
@@ -78,10 +75,13 @@ def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
         content = item
     else:
         raise WrongType(f"item {number} must be a text that is not blank, or a message with role and content", 400)
+    is_tool = role in ("tool", "function")
     try:
-        text = _checked_text(content, number)
+        text = well_formed("\n".join([] if content is None else _texts(content, number)))
+        if is_tool:
+            _check(text, number)
     except InvalidRequest as error:
-        if role not in ("tool", "function"):
+        if not is_tool:
             raise
         logging.getLogger("mnemedb").warning("skipped a tool's result: %s", error)
         return None
