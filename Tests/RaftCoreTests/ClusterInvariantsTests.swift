@@ -47,6 +47,25 @@ import Testing
         #expect(violations(holders: [1, 2, 4]).isEmpty)
     }
 
+    @Test func `invariant 18: a configuration does not apply to the commit that precedes it in one step`() {
+        let old = voters(1, 2, 3)
+        let joint = voters(2, 3, outgoing: [1, 2, 3])
+        func violations(before: Configuration, commit: UInt64, holders: [UInt64] = [1, 2]) -> [Invariant] {
+            var checker = ClusterInvariants()
+            #expect(checker.check([view(1, .leader, term: 1, terms: [1], configuration: before)]).isEmpty)
+            let views = holders.map { id in
+                view(
+                    id, id == 1 ? .leader : .follower, term: 1, terms: [1], commit: id == 1 ? commit : 0,
+                    configuration: joint, at: 2, entries: [entry(2, 1, joint)])
+            }
+            return checker.check(views).map(\.invariant)
+        }
+        #expect(violations(before: old, commit: 1).isEmpty)
+        #expect(violations(before: old, commit: 1, holders: [1]) == [.committedOnceForEver])
+        #expect(violations(before: old, commit: 2) == [.committedOnceForEver])
+        #expect(violations(before: joint, commit: 1) == [.committedOnceForEver])
+    }
+
     @Test func `invariant 11: committed configurations whose quorums may be disjoint are reported`() {
         func violations(_ next: Configuration) -> [Invariant] {
             var checker = ClusterInvariants(initialConfiguration: voters(1, 2, 3))

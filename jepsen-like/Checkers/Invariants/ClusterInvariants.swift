@@ -22,6 +22,7 @@ public struct ClusterInvariants: Sendable {
         var term: Term
         var commit: LogIndex
         var checked: LogPosition
+        var configuration: Configuration
     }
 
     /// The last committed configuration, or nil until one is known.
@@ -63,7 +64,8 @@ public struct ClusterInvariants: Sendable {
         }
         for view in views {
             seen[view.nodeID] = Seen(
-                incarnation: view.incarnation, term: view.term, commit: view.commit, checked: view.log.last)
+                incarnation: view.incarnation, term: view.term, commit: view.commit, checked: view.log.last,
+                configuration: view.configuration)
         }
         return violations
     }
@@ -135,13 +137,20 @@ public struct ClusterInvariants: Sendable {
     private mutating func checkNewCommit(_ position: LogPosition, _ view: ClusterView, _ views: [ClusterView]) {
         // The quorum is that of the committing node's configuration, including both halves of a joint one. Only voters
         // count.
-        let durable = view.configuration.hasQuorum { node in
+        func hasEntry(_ node: NodeID) -> Bool {
             views.contains {
                 $0.nodeID == node && $0.durableIndex >= position.index
                     && ($0.log.matches(position) || $0.log.base.index >= position.index)
             }
         }
-        if !durable {
+        var isDurable = view.configuration.hasQuorum(of: hasEntry)
+        // A leader can commit an entry and then append a configuration, both since the last check.
+        if !isDurable, let before = seen[view.nodeID], before.incarnation == view.incarnation,
+            max(position.index, before.checked.index) < view.configurationIndex
+        {
+            isDurable = before.configuration.hasQuorum(of: hasEntry)
+        }
+        if !isDurable {
             report(.committedOnceForEver, "\(position), committed at \(view.nodeID), is not on a quorum of disks")
         }
         checkCommittedConfiguration(position)
