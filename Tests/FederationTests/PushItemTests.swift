@@ -83,14 +83,14 @@ import Testing
         await push(namespace: "after", relation: "derived_from")
         let items = try Self.fullCopy(of: fixture, through: start, isKnown: false)
         expectSame(items.filter { $0.list == .standards }.map(\.id), ["after", "before"])
-        expectSame(items.filter { $0.relayedAt != nil }.map(\.id), ["after"])
+        expectSame(items.filter { $0.replaceable == .nothing }.map(\.id), ["after"])
         let relations = try items.filter { $0.list == .links }.map { try JSONValue.parse($0.json)["relation"] }
         #expect(relations == ["related_to"])
     }
 
-    private static func fullCopy(of fixture: APIFixture, through: Int64, isKnown: Bool) throws -> [PushItem] {
+    static func fullCopy(of fixture: APIFixture, through: Int64, isKnown: Bool, acked: Int64 = 0) throws -> [PushItem] {
         var items: [PushItem] = []
-        var next: FullCopyCursor? = FullCopyCursor(through: through, isKnown: isKnown, acked: 0, ackedAt: nil)
+        var next: FullCopyCursor? = FullCopyCursor(through: through, isKnown: isKnown, acked: acked, ackedAt: nil)
         while let cursor = next.flatMap({ FullCopyCursor(text: $0.text) }) {
             let page = try fixture.service.store.read { reader throws(StoreError) in try cursor.page(reader) }
             items += page.items

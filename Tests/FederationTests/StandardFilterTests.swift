@@ -1,3 +1,4 @@
+import JSON
 import MnemeHTTPClient
 import NIOCore
 import StateMachine
@@ -7,67 +8,177 @@ import Testing
 @testable import Federation
 @testable import TestSupport
 
-/// Whether a standard of 2020 is resent in 2022 to a peer, which is simulated by a closure.
+/// What copies, retries and renames do to the standard of a peer at feature level 13, which does not order standards.
 @Suite struct StandardFilterTests {
-    /// - Parameter status: The status for a request's method and number.
-    private func isSent(
-        besideStandardOf year: Int = 2021, origin: String? = nil,
-        status: @escaping @Sendable (String, Int) -> Int = { _, _ in 200 }
-    ) async throws -> Bool {
-        let count = Atomic(0)
-        let hasArrived = Mutex(false)
-        let client = PeerClient(quorumTimeoutMilliseconds: 1_000) { request in
-            let code = status(request.method, count.add(1, ordering: .relaxed).oldValue)
-            if code == 200, String(decoding: request.body, as: UTF8.self).contains("namespace_meta") {
-                hasArrived.withLock { $0 = true }
+    /// Replaces the peer's response by a status, given the request's method and number.
+    private typealias Fault = @Sendable (String, Int) -> Int?
+
+    /// The namespace `ops` had the standard `former`, and now has `current`. Both stores have these and `other`.
+    private struct Stores {
+        let own: APIFixture
+        let peer: APIFixture
+        var ids: [String: String] = [:]
+
+        init(ownLevel: UInt16 = 14, peerLevel: UInt16 = 13) async throws {
+            own = try APIFixture(featureLevel: ownLevel)
+            peer = try APIFixture(featureLevel: peerLevel, identity: 2)
+            try await record([])
+            for title in ["other", "former", "current"] {
+                ids[title] = try await own.create(#"{"title":"\#(title)","content":"c","tier":"long"}"#)
             }
-            let body = """
-                {"applied":0,"memories":[],"standard_id":"theirs","memory":{"created_at":"\(year)-01-01T00:00:00Z"}}
-                """
-            return HTTPResponse(
-                status: code, head: ByteBuffer(string: "HTTP/1.1 \(code) x\r\n\r\n"),
-                body: ByteBuffer(string: code == 200 ? body : "no"))
+            #expect(try await deliver(PushItemTests.fullCopy(of: own, through: 1 << 40, isKnown: false)).isEmpty)
+            for title in ["former", "current"] { await bind(title, at: own) }
         }
-        let now = try #require(Timestamp.parse("2022-01-01T00:00:00Z"))
-        let fixture = try APIFixture()
-        var planner = PushPlanner(
-            PeerContext(
-                address: "http://peer", client: client, sender: "host:test", service: fixture.service, storeID: { nil },
-                nowNanoseconds: { now }))
-        var change = Change(number: 1, kind: .standardSet, id: "ops")
-        change.origin = origin
-        let item = PushItem.text(.standards, change, "ops").resent(from: Timestamp.parse("2020-01-01T00:00:00Z"))
-        for attemptsLeft in (0..<10).reversed() {
-            do {
-                _ = try await planner.send([item])
-                break
-            } catch {
-                if attemptsLeft == 0 { throw error }
+
+        func bind(_ title: String?, at store: APIFixture) async {
+            let path = "/api/v1/namespaces/ops/standard"
+            if let id = title.flatMap({ ids[$0] }) {
+                #expect(await store.send("POST", path, json: #"{"id":"\#(id)"}"#).status == 201)
+            } else {
+                #expect(await store.send("DELETE", path).status == 200)
             }
         }
-        return hasArrived.withLock { $0 }
+
+        var peerStandard: String? {
+            get async { await peer.send("GET", "/api/v1/namespaces/ops/standard").json["title"]?.stringValue }
+        }
+
+        func copy(
+            isAcknowledged: Bool = false, fault: @escaping Fault = { _, _ in nil }
+        ) async throws -> [PushRejection?] {
+            let items = try PushItemTests.fullCopy(
+                of: own, through: 1 << 40, isKnown: true, acked: isAcknowledged ? 1 << 39 : 0)
+            return try await deliver(items.filter { $0.list != .memories }, fault: fault)
+        }
+
+        func retry() async throws -> [PushRejection?] {
+            try await deliver(
+                own.service.store.read { reader throws(StoreError) in
+                    try reader.pushItems(retrying: reader.deadLetteredChanges(of: "peer", limit: 9), for: "peer")
+                })
+        }
+
+        func deliver(_ items: [PushItem], fault: @escaping Fault = { _, _ in nil }) async throws -> [PushRejection?] {
+            let count = Atomic(0)
+            let client = PeerClient(quorumTimeoutMilliseconds: 1_000) { [peer] request in
+                func response(_ status: Int, _ body: String) -> HTTPResponse {
+                    let head = ByteBuffer(string: "HTTP/1.1 \(status) x\r\n\r\n")
+                    return HTTPResponse(status: status, head: head, body: ByteBuffer(string: body))
+                }
+                let number = count.add(1, ordering: .relaxed).oldValue
+                if let status = fault(request.method, number) { return response(status, "no") }
+                let reply = await peer.send(
+                    request.method, request.target, json: String(decoding: request.body, as: UTF8.self))
+                return response(Int(reply.status), reply.text)
+            }
+            var planner = PushPlanner(
+                PeerContext(
+                    address: "peer", client: client, sender: "host:test", service: own.service, storeID: { "own" },
+                    nowNanoseconds: { 0 }))
+            let deadLetters = try await planner.send(items)
+            try await record(deadLetters)
+            return deadLetters.map { PushRejection($0) }
+        }
+
+        private func record(_ deadLetters: [DeadLetter]) async throws {
+            let command = RecordProgressCommand(
+                peers: [.init(address: "peer", deadLetters: deadLetters)], at: "2026-01-01T00:00:00+00:00")
+            let envelope = CommandEnvelope(timeNanoseconds: 0, command: .recordProgress(command))
+            _ = try await own.service.submit(envelope, timeoutMilliseconds: 1_000)
+        }
     }
 
-    @Test(arguments: [(2019, true), (2021, false), (2099, true)])
-    func `only a later standard is kept, unless its date is in the future`(year: Int, expected: Bool) async throws {
-        #expect(try await isSent(besideStandardOf: year) == expected)
+    @Test(arguments: [nil, "former", "current"], [UInt16(13), 14])
+    func `a peer that is behind gets the standard and its removal`(state: String?, level: UInt16) async throws {
+        let stores = try await Stores(ownLevel: level)
+        for expected in ["current", nil] {
+            await stores.bind(expected, at: stores.own)
+            await stores.bind(state, at: stores.peer)
+            #expect(try await stores.copy().isEmpty)
+            #expect(await stores.peerStandard == expected)
+        }
     }
 
-    @Test(arguments: [401, 404, 500, 503])
-    func `a peer that accepts only pushes gets the standard`(status: Int) async throws {
-        #expect(try await isSent { method, _ in method == "GET" ? status : 200 })
+    @Test(arguments: ["current", nil])
+    func `a standard that only the peer has had is kept and reported until both agree`(own: String?) async throws {
+        let stores = try await Stores()
+        await stores.bind(own, at: stores.own)
+        await stores.bind("other", at: stores.peer)
+        #expect(try await stores.copy() == [.standardConflict])
+        #expect(await stores.peerStandard == "other")
+        await stores.bind("former", at: stores.peer)
+        #expect(try await stores.retry() == [.standardConflict])
+        #expect(await stores.peerStandard == "former")
+        await stores.bind(own, at: stores.peer)
+        #expect(try await stores.retry().isEmpty)
     }
 
-    @Test func `a later standard is kept after a failed read or an outage`() async throws {
-        #expect(try await !isSent { _, number in number == 1 ? 500 : 200 })
-        #expect(try await !isSent { _, number in number < 12 ? 503 : 200 })
+    @Test(arguments: [nil, "former", "other"], [nil, 403])
+    func `an acknowledged standard does not undo the peer's change`(state: String?, status: Int?) async throws {
+        let stores = try await Stores()
+        await stores.bind(state, at: stores.peer)
+        let rejections = try await stores.copy(isAcknowledged: true) { method, _ in method == "GET" ? status : nil }
+        #expect(rejections == [.standardConflict])
+        #expect(try await stores.retry() == [.standardConflict])
+        #expect(await stores.peerStandard == state)
     }
 
-    @Test func `a rate limit of one request for each attempt does not stop the delivery`() async throws {
-        #expect(try await isSent(besideStandardOf: 2019) { _, number in number % 2 == 1 ? 429 : 200 })
+    @Test func `a peer that orders standards is not read`() async throws {
+        let stores = try await Stores(peerLevel: 14)
+        #expect(try await stores.copy(isAcknowledged: true) { method, _ in method == "GET" ? 500 : nil }.isEmpty)
+        #expect(await stores.peerStandard == "current")
     }
 
-    @Test func `a legacy node gets no recent standard of a third store`() async throws {
-        #expect(try await !isSent(besideStandardOf: 2019, origin: "http://third"))
+    @Test(arguments: [401, 403, 404])
+    func `a peer that permits only the sync routes gets the standard that it missed`(status: Int) async throws {
+        let stores = try await Stores()
+        #expect(try await stores.copy { method, _ in method == "GET" ? status : nil }.isEmpty)
+        #expect(await stores.peerStandard == "current")
+    }
+
+    @Test(arguments: [("former", "current"), ("other", "other")], [503, 200])
+    func `a failed read postpones the decision`(states: (String, String), status: Int) async throws {
+        let (state, expected) = states
+        let stores = try await Stores()
+        await stores.bind(state, at: stores.peer)
+        await #expect(throws: PeerFailure.self) { try await stores.copy { _, _ in 503 } }
+        #expect(try await stores.copy { method, _ in method == "GET" ? status : nil } == [.standardUnread])
+        #expect(await stores.peerStandard == state)
+        _ = try await stores.retry()
+        #expect(await stores.peerStandard == expected)
+    }
+
+    @Test(arguments: [false, true])
+    func `the standard of a rename is retried, unless a later change has replaced it`(isSetAgain: Bool) async throws {
+        let stores = try await Stores()
+        let id = try #require(stores.ids["current"])
+        let dependents = try stores.own.service.store.read { reader throws(StoreError) in
+            let rename = Change(number: try reader.changes(after: 0, limit: 1).last, kind: .stored, id: id)
+            return try reader.dependents(of: [.text(.memories, rename, id)])
+        }
+        #expect(try await stores.deliver(dependents) { method, _ in method == "GET" ? 503 : nil } == [.standardUnread])
+        if isSetAgain { await stores.bind("other", at: stores.own) }
+        #expect(try await stores.retry() == (isSetAgain ? [.standardConflict] : []))
+        #expect(await stores.peerStandard == (isSetAgain ? nil : "current"))
+    }
+
+    @Test func `a rate limit of one request at a time does not stop the delivery`() async throws {
+        let stores = try await Stores()
+        #expect(try await stores.copy { _, number in number % 2 == 1 ? 429 : nil }.isEmpty)
+        #expect(await stores.peerStandard == "current")
+    }
+
+    @Test(arguments: [nil, "former", "other"])
+    func `a rename restores only a missing standard, unless its page also sets it`(state: String?) async throws {
+        let stores = try await Stores()
+        await stores.bind(state, at: stores.peer)
+        let (page, dependents) = try stores.own.service.store.read { reader throws(StoreError) in
+            let page = try reader.pushItems(reader.changes(after: 0, limit: 99).changes, for: "peer")
+            return (page, try reader.dependents(of: page.filter { $0.list == .memories }))
+        }
+        #expect(try await stores.deliver(dependents).isEmpty)
+        #expect(await stores.peerStandard == state ?? "current")
+        #expect(try await stores.deliver(PushItem.merging(page + dependents)).isEmpty)
+        #expect(await stores.peerStandard == "current")
     }
 }

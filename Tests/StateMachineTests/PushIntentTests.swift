@@ -181,6 +181,12 @@ import Testing
         }
         let parked = try note(.init(address: "http://a", deadLetters: items))
         #expect(parked.map(\.number) == [7, change.number] && parked.map(\.other) == [nil, "n"])
+        for (last, next) in [(7, change.number), (change.number, 7)] {
+            let page = try test.read { reader throws(StoreError) in
+                try reader.deadLetteredChanges(of: "http://a", after: last, limit: 1)
+            }
+            #expect(page.map(\.number) == [next])
+        }
         #expect(try note(.init(address: "http://a", resolved: [7, 8])).map(\.number) == [change.number])
         #expect(try test.read { reader throws(StoreError) in try reader.peers().first?.deadLetterCount } == 1)
     }

@@ -7,20 +7,24 @@ import StateMachine
 /// receives only rows that it can merge. A known peer also receives the removals that it missed.
 /// Changes made after the copy started are pushed from the change stream, which runs concurrently. The copy omits
 /// the links that other stores have made since then: their removals are not relayed and have no time, so a copy that
-/// arrived after a removal would undo it. `PushPlanner` withholds such standards from a v0.6.3 node for the same reason.
+/// arrived after a removal would undo it.
 struct FullCopyCursor: Hashable, Sendable {
     enum Stage: String, CaseIterable {
         case tombstones, archived, memories, links, standards, pendings
     }
     /// Pages are small, because a peer commits items one by one and a new write must wait for the page in flight.
     private static let pageMax = 100
-    /// Each standard or clear also costs up to two reads at the peer.
-    private static let standardsPageMax = 4
+    /// Each standard or clear can also cost a read at the peer.
+    private static let standardsPageMax = 8
+    private static let positionFieldsMax = 4
 
     /// The number of the newest change when the copy started. Later changes come from the change stream.
     let through: Int64
     private(set) var stage: Stage
     private var position: [String]
+    /// The last change that the peer acknowledged before the copy, and when. 0 and nil if its contents are unknown.
+    private(set) var acked: Int64 = 0
+    private(set) var ackedAt: String?
 
     /// - Parameters:
     ///   - isKnown: Whether the peer has been pushed to before, and so may have rows that were since removed here.
@@ -28,12 +32,18 @@ struct FullCopyCursor: Hashable, Sendable {
     ///   - ackedAt: The time of that acknowledgement.
     init(through: Int64, isKnown: Bool, acked: Int64, ackedAt: String?) {
         self.through = through
+        self.acked = acked
+        self.ackedAt = ackedAt
         stage = isKnown ? .tombstones : .memories
         position = isKnown ? ["\(acked)", ackedAt ?? ""] : []
     }
 
     /// The persisted form. Fields are joined by the ASCII unit separator, which cannot occur in an id or namespace.
-    var text: String { (["\(through)", stage.rawValue] + position).joined(separator: "\u{1F}") }
+    /// The acknowledgement comes last, where an earlier release ignores it, apart from starting the links again.
+    var text: String {
+        let rest = acked == 0 ? position : (0..<Self.positionFieldsMax).map(field) + ["\(acked)", ackedAt ?? ""]
+        return (["\(through)", stage.rawValue] + rest).joined(separator: "\u{1F}")
+    }
 
     /// Parses the persisted form, or returns nil if the format is not recognized.
     init?(text: String) {
@@ -44,6 +54,9 @@ struct FullCopyCursor: Hashable, Sendable {
         self.through = through
         self.stage = stage
         position = Array(fields.dropFirst(2))
+        guard let acked = Int64(field(Self.positionFieldsMax)) else { return }
+        self.acked = acked
+        ackedAt = field(Self.positionFieldsMax + 1)
     }
 
     private func field(_ number: Int) -> String { number < position.count ? position[number] : "" }
@@ -52,24 +65,7 @@ struct FullCopyCursor: Hashable, Sendable {
     /// - Returns: The items to push, and the position after them, which is nil when the copy is complete.
     func page(_ reader: StoreReader) throws(StoreError) -> (items: [PushItem], next: FullCopyCursor?) {
         let (found, next) = try content(reader)
-        // Give each item its own change number, because rejected items are recorded for retry under that number.
-        let items = found.map { item in
-            var item = item
-            item.changes[0].number = number(for: item)
-            return item
-        }
-        return (items, next)
-    }
-
-    /// Derives a change number that is the same if the copy is repeated. A change number consists of a log index and a
-    /// sequence number. The sequence number is a truncated FNV-1a hash of the item. The log index is that of the write
-    /// that created the item, so that a retry of that write learns if the peer rejected the item.
-    private func number(for item: PushItem) -> Int64 {
-        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-        for byte in item.json { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-        return Change.number(
-            index: Change.index(ofNumber: item.changes[0].number),
-            sequence: Int64(hash & (1 << UInt64(Change.sequenceBits) - 1)))
+        return (found.map { $0.withOwnNumber() }, next)
     }
 
     private func content(_ reader: StoreReader) throws(StoreError) -> (items: [PushItem], next: FullCopyCursor?) {
@@ -102,7 +98,7 @@ struct FullCopyCursor: Hashable, Sendable {
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.links, [])) }
             return (items, at(.memories, ["\(last.row)"]))
         case .links:
-            let key = position.count == 3 ? LinkKey(sourceID: field(0), targetID: field(1), relation: field(2)) : nil
+            let key = field(0).isEmpty ? nil : LinkKey(sourceID: field(0), targetID: field(1), relation: field(2))
             let found = try reader.links(after: key, limit: Self.pageMax)
             var items: [PushItem] = []
             for key in found {
@@ -119,11 +115,7 @@ struct FullCopyCursor: Hashable, Sendable {
         case .standards:
             let found = try reader.standardBindings(after: field(0), limit: Self.standardsPageMax)
             var items: [PushItem] = []
-            for binding in found {
-                var set = Change(number: through, kind: .standardSet, id: binding.namespace)
-                set.origin = try reader.lastOrigin(of: set)
-                items += try reader.localOnlyPushItems(set).map { $0.resent(from: Timestamp.parse(binding.updatedAt)) }
-            }
+            for binding in found { items += try standardItems(binding, reader) }
             guard found.count == Self.standardsPageMax, let last = found.last else { return (items, at(.pendings, [])) }
             return (items, at(.standards, [last.namespace]))
         case .pendings:
@@ -132,6 +124,23 @@ struct FullCopyCursor: Hashable, Sendable {
             guard found.count == Self.pageMax, let last = found.last else { return (items, nil) }
             return (items, at(.pendings, ["\(last.number)"]))
         }
+    }
+
+    private func standardItems(_ binding: StandardBinding, _ reader: StoreReader) throws(StoreError) -> [PushItem] {
+        var set = Change(number: through, kind: .standardSet, id: binding.namespace)
+        set.origin = try reader.lastOrigin(of: set)
+        // Another store that set the standard during the copy may already have cleared it at the peer.
+        let isMissed = set.origin == nil ? try isUnacknowledged(binding, reader) : false
+        return try reader.localOnlyPushItems(set).map { $0.resent(replacing: isMissed ? .earlierState : .nothing) }
+    }
+
+    private func isUnacknowledged(_ binding: StandardBinding, _ reader: StoreReader) throws(StoreError) -> Bool {
+        if let number = try reader.lastStandardChange(of: binding.namespace) { return number > acked }
+        // The change has left the audit log.
+        guard let ackedAt, let limit = Timestamp.parse(ackedAt), let set = Timestamp.parse(binding.updatedAt) else {
+            return true
+        }
+        return set > limit
     }
 
     /// Reads a page of cleared standards and removed links, or returns nil after the last. Their position is a fourth
@@ -144,11 +153,10 @@ struct FullCopyCursor: Hashable, Sendable {
         guard let last = removals.last else { return nil }
         var items: [PushItem] = []
         for var removal in removals {
-            let time = removal.kind == .standardCleared ? removal.atNanoseconds : nil
             // The time at which another store's removal arrived here must not order it at the peer.
             if removal.origin != nil { removal.atNanoseconds = 0 }
             removal.origin = nil
-            items += try reader.localOnlyPushItems(removal).map { $0.resent(from: time) }
+            items += try reader.localOnlyPushItems(removal).map { $0.resent(replacing: .earlierState) }
         }
         return (PushItem.merging(items), at(.tombstones, [field(0), field(1), "", "\(last.number)"]))
     }

@@ -54,6 +54,8 @@ struct PeerReplicator: Sendable {
         /// During a full copy, pushes that start before this monotonic time do not advance the acknowledged position.
         /// Until then, writes may be waiting that reach the peer only through the copy.
         var acknowledgesFrom: UInt64 = 0
+        /// Whether the peer has accepted a push since its acknowledged position was last recorded.
+        var hasAccepted = false
         var isCopyNext = false
         var failures = 0
         var lastFailure: UInt64 = 0
@@ -62,6 +64,8 @@ struct PeerReplicator: Sendable {
         var isRecorded = false
         var deadLetterRetryAt: UInt64
         var deadLetterFailures = 0
+        /// Retries continue after this change, so that lasting rejections do not keep later ones from their turn.
+        var lastRetried: Int64 = -1
 
         mutating func scheduleDeadLetterRetry(_ hasHelped: Bool, nowNanoseconds now: UInt64) {
             deadLetterFailures = hasHelped ? 0 : deadLetterFailures + 1
@@ -187,22 +191,31 @@ struct PeerReplicator: Sendable {
             if !work.items.isEmpty { health.succeeded(address) }
             if case .deadLetters(let changes) = work.step {
                 let resolved = Set(changes).subtracting(deadLetters.map(\.change)).sorted()
-                // Postponed rows are sent with any step, so they may be rejected here for the first time.
-                let fresh = deadLetters.filter { !changes.contains($0.change) }
+                // Postponed rows are sent with any step, so they may be rejected here for the first time. A conflict
+                // replaces an earlier reason, because it restricts the next retry.
+                let fresh = deadLetters.filter {
+                    !changes.contains($0.change) || PushRejection($0) == .standardConflict
+                }
+                log(fresh)
+                progress.lastRetried = changes.count == Self.deadLettersPerRetryMax ? changes.last ?? -1 : -1
                 if !resolved.isEmpty || !fresh.isEmpty {
                     recorder.add(.init(address: address, deadLetters: fresh, resolved: resolved))
                 }
                 return progress.scheduleDeadLetterRetry(!resolved.isEmpty, nowNanoseconds: clock.monotonicNanoseconds())
             }
-            for item in deadLetters {
-                logger.warning("peer \(address) rejected the change '\(item.kind)' of \(item.id): \(item.reason)")
-            }
+            log(deadLetters)
             if !deadLetters.isEmpty {
                 progress.scheduleDeadLetterRetry(true, nowNanoseconds: clock.monotonicNanoseconds())
             }
             advance(&progress, work, deadLetters, start: start)
         } catch {
             await handleFailure(&progress, error, work, newestChange: newestChange, start: start)
+        }
+    }
+
+    private func log(_ deadLetters: [DeadLetter]) {
+        for item in deadLetters {
+            logger.warning("peer \(address) rejected the change '\(item.kind)' of \(item.id): \(item.reason)")
         }
     }
 
@@ -222,12 +235,14 @@ struct PeerReplicator: Sendable {
         progress.failures = 0
         progress.lastFailure = 0
         let acknowledges = work.copy == nil || start >= countsFrom
+        let hasAccepted = progress.hasAccepted || !work.items.isEmpty
+        progress.hasAccepted = hasAccepted && !acknowledges
         let rejected: [Int64] = deadLetters.filter { PushRejection($0)?.isError == true }.map(\.change)
         if acknowledges { monitor.advance(address, acked: work.position, rejected: rejected) }
         recorder.add(
             .init(
                 address: address, acked: acknowledges ? work.position : nil,
-                copy: isCopying || work.copy != nil ? work.copy?.text ?? "" : nil, hasAccepted: !work.items.isEmpty,
+                copy: isCopying || work.copy != nil ? work.copy?.text ?? "" : nil, hasAccepted: hasAccepted,
                 deadLetters: deadLetters))
     }
 
@@ -236,17 +251,19 @@ struct PeerReplicator: Sendable {
         let (address, position, copy) = (address, progress.position, progress.copy)
         let isTurnOfCopy = progress.isCopyNext
         let isRetryDue = copy == nil && now >= progress.deadLetterRetryAt
+        let lastRetried = progress.lastRetried
         let isRelayDue = progress.planner.postponedWait == 0
         return try await service.read { (reader) throws(StoreError) in
             let page = try reader.changes(after: position, limit: Self.pageMax)
             if page.hasGap {
-                // The stream has dropped changes that the peer needs. An unfinished copy restarts from the beginning,
-                // because the peer's contents are then unknown.
+                // The stream has dropped changes that the peer needs. An unfinished copy restarts from the
+                // acknowledgement at which it began.
                 let peer = try copy == nil ? reader.peers().first { $0.address == address } : nil
                 return Work(
                     items: [], position: page.last,
                     copy: FullCopyCursor(
-                        through: page.last, isKnown: true, acked: copy == nil ? position : 0, ackedAt: peer?.ackedAt),
+                        through: page.last, isKnown: true, acked: copy?.acked ?? position,
+                        ackedAt: copy?.ackedAt ?? peer?.ackedAt),
                     step: .startCopy)
             }
             if !page.changes.isEmpty, copy == nil || !isTurnOfCopy {
@@ -254,7 +271,8 @@ struct PeerReplicator: Sendable {
                 return Work(items: try reader.pushItems(changes, for: address), position: end, copy: copy)
             }
             if isRetryDue {
-                let changes = try reader.deadLetteredChanges(of: address, limit: Self.deadLettersPerRetryMax)
+                let changes = try reader.deadLetteredChanges(
+                    of: address, after: lastRetried, limit: Self.deadLettersPerRetryMax)
                 if !changes.isEmpty {
                     return Work(
                         items: try reader.pushItems(retrying: changes, for: address), position: position, copy: nil,

@@ -145,16 +145,17 @@ struct PushDelivery: Sendable {
             // store as a whole.
             let mayConcernItem =
                 (401..<500).contains(response.status) && !HTTPResponse.transientClientErrors.contains(response.status)
-            if mayConcernItem, try await acceptsEmptyPush() { return .error("\(response.status): \(text)") }
+            if mayConcernItem, try await emptyPushReport() != nil { return .error("\(response.status): \(text)") }
             throw PeerFailure(
                 description: "responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")",
                 retryAfterSeconds: response.retryAfterSeconds)
         }
     }
 
-    func acceptsEmptyPush() async throws(PeerFailure) -> Bool {
+    /// Sends an empty push, and returns nil if the peer does not accept it.
+    func emptyPushReport() async throws(PeerFailure) -> JSONValue? {
         do throws(ExchangeError) {
-            return Self.report(try await post(body([], isDryRun: false), nil, 0)) != nil
+            return Self.report(try await post(body([], isDryRun: false), nil, 0))
         } catch {
             throw PeerFailure(description: "\(error)")
         }

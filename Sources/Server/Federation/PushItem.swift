@@ -26,6 +26,16 @@ enum PushList: String, CaseIterable, Sendable {
 ///
 /// Elements must have exactly the format that v0.6.3 accepts, because it silently skips a malformed row.
 package struct PushItem: Hashable, Sendable {
+    /// What a resent standard or clear may replace at a peer that does not order standards.
+    enum Replaceable {
+        /// The peer may have changed the standard after it received this one, so the two are only compared.
+        case nothing
+        /// Only a missing standard, because this store has deleted the peer's row of its memory.
+        case absence
+        /// The peer has missed the change: it has no standard, or one that the namespace has had here.
+        case earlierState
+    }
+
     var list: PushList
     /// The changes that the item represents. If the peer rejects the item, all of them are dead-lettered.
     var changes: [Change]
@@ -45,8 +55,8 @@ package struct PushItem: Hashable, Sendable {
     var presenceTime: PresenceTime?
     /// The peer may have the memory under a previous title, which a v0.6.3 node cannot change.
     var isOutdatedAtPeer = false
-    /// For a standard or clear that is resent, as by a full copy: when this store made or received the change.
-    var originalTime: Int64?
+    /// Set for a standard or clear that a full copy, a retry or a rename sends.
+    private(set) var replaceable: Replaceable?
 
     init(_ list: PushList, _ change: Change, id: String, json: [UInt8]) {
         self.list = list
@@ -59,9 +69,25 @@ package struct PushItem: Hashable, Sendable {
     /// When the first of its changes arrived here; nil unless all of them came from other stores.
     var relayedAt: Int64? { changes.allSatisfy { $0.origin != nil } ? changes.first?.atNanoseconds : nil }
 
-    func resent(from time: Int64?) -> PushItem {
+    var isOfStandard: Bool { list == .standards || list == .clears }
+
+    func resent(replacing replaceable: Replaceable) -> PushItem {
         var item = self
-        item.originalTime = time
+        if isOfStandard { item.replaceable = replaceable }
+        return item
+    }
+
+    /// Gives an item that is not in the change stream its own change number, under which a rejection is recorded.
+    ///
+    /// The sequence part is a truncated FNV-1a hash, so it is the same if the item is sent again. The log index stays
+    /// that of the item's write, so that a retry of that write learns if the peer rejected the item.
+    func withOwnNumber() -> PushItem {
+        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
+        for byte in json { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
+        var item = self
+        item.changes[0].number = Change.number(
+            index: Change.index(ofNumber: changes[0].number),
+            sequence: Int64(hash & (1 << UInt64(Change.sequenceBits) - 1)))
         return item
     }
 
@@ -84,6 +110,10 @@ package struct PushItem: Hashable, Sendable {
             }
             item.changes = merged[index].changes + item.changes
             item.isOutdatedAtPeer = item.isOutdatedAtPeer || merged[index].isOutdatedAtPeer
+            // A change of the standard keeps its effect when a rename resends the same standard.
+            if item.replaceable == .absence, merged[index].replaceable != .nothing {
+                item.replaceable = merged[index].replaceable
+            }
             merged[index] = item
         }
         return merged

@@ -40,7 +40,7 @@ package struct PushPlanner: Sendable {
             prerequisites: { item async throws(PeerFailure) in
                 try await peer.read { (reader) throws(StoreError) in try reader.prerequisites(of: item) }
             })
-        filter = StandardFilter(peer, delivery: delivery)
+        filter = StandardFilter(peer: peer, delivery: delivery)
     }
 
     /// The nanoseconds until the first postponed row is due, or nil if no row is postponed.
@@ -121,8 +121,6 @@ package struct PushPlanner: Sendable {
         var items = try await mergeNewerRows(remoteRows, into: page)
         // An earlier Mneme release handles renames itself, and would treat the deletion as permanent.
         if peer.client.kind != .legacy { for index in items.indices { items[index].isOutdatedAtPeer = false } }
-        // v0.6.3 keeps the standard that arrives last, so it gets a recent one only from the store that set it.
-        if peer.client.kind == .legacy { items.removeAll { $0.list == .standards && $0.relayedAt != nil } }
         // Deleting a row also deletes its links and its role as a namespace's standard (standing instructions). Resend
         // those even if the node already has the new row, because an earlier attempt may have failed after sending the
         // row.

@@ -7,6 +7,10 @@ enum PushRejection: Equatable {
     /// An ai-memory v0.6.3 node skipped the item, which is how it refuses a new title.
     case skippedByLegacyNode
     case skipped
+    /// `StandardFilter` withheld the item, because it could undo the peer's own change.
+    case standardConflict
+    /// `StandardFilter` withheld the item until it can read the peer's standard.
+    case standardUnread
     /// The peer responded with an error; the text begins with the status. Only this case counts against a quorum.
     case error(String)
 
@@ -16,6 +20,8 @@ enum PushRejection: Equatable {
         case .missing: "the peer lacks it"
         case .skippedByLegacyNode: "the peer skipped it"
         case .skipped: "the node skipped it"
+        case .standardConflict: "the peer's standard differs or cannot be read, and was kept"
+        case .standardUnread: "the peer's standard could not be read"
         case .error(let text): DeadLetter.rejectionPrefix + text
         }
     }
@@ -23,11 +29,10 @@ enum PushRejection: Equatable {
     /// Decodes the reason of a dead letter.
     /// - Returns: nil if it is not a peer's rejection.
     init?(_ item: DeadLetter) {
+        let fixed: [Self] = [.missing, .skippedByLegacyNode, .skipped, .standardConflict, .standardUnread]
         if item.reason.hasPrefix(DeadLetter.rejectionPrefix) {
             self = .error(String(item.reason.dropFirst(DeadLetter.rejectionPrefix.count)))
-        } else if let known = [Self.missing, .skippedByLegacyNode, .skipped].first(where: {
-            $0.storedText == item.reason
-        }) {
+        } else if let known = fixed.first(where: { $0.storedText == item.reason }) {
             self = known
         } else {
             return nil

@@ -1,71 +1,116 @@
-import JSON
 import MnemeHTTPClient
+import Retry
 import StateMachine
-import Synchronization
 
-/// Keeps a resent standard from replacing a later policy at a peer that applies standards in order of arrival, as
-/// v0.6.3 and feature levels below 14 do.
+/// Guards the standards of a peer that applies them in order of arrival, as v0.6.3 and feature levels below 14 do.
 ///
-/// No route tells when a peer's standard was set, but that cannot have been before its memory was created. A peer may
-/// offer only the sync routes, so these reads must never stop the replication to one that accepts pushes.
-final class StandardFilter: Sendable {
-    /// After this many failed reads in a row beside successful pushes, the peer is no longer asked.
-    private static let failuresMax = 3
-
-    private let peer: PeerContext
-    private let delivery: PushDelivery
-    /// The responses for undelivered items, by namespace and target. They let retries advance under a rate limit.
-    private let documents = Mutex<[String: [String: JSONValue]]>([:])
-    private let failures = Atomic(0)
-
-    init(_ peer: PeerContext, delivery: PushDelivery) {
-        self.peer = peer
-        self.delivery = delivery
+/// A standard that is sent outside the change stream replaces only what its `PushItem.Replaceable` allows, which is never
+/// a standard that only the peer has had. Other differences become dead letters, so that an operator sees them. No
+/// clock takes part, because no route tells when a peer's standard was set.
+struct StandardFilter: Sendable {
+    private enum PeerStandard {
+        case absent
+        case memory(id: String)
+        /// The peer permits only the sync routes.
+        case denied
+        case readFailed
     }
 
-    /// Delivers the items, except resent standards and clears that are older than the memory of the peer's standard.
+    private enum Decision {
+        case send
+        case omit
+        case reject(PushRejection)
+    }
+
+    private static let retryAfterSecondsMax: Int64 = 5
+
+    let peer: PeerContext
+    let delivery: PushDelivery
+
+    /// - Returns: Dead letters for the items that were withheld, or that the peer rejected.
     func deliver(_ items: [PushItem]) async throws(PeerFailure) -> [DeadLetter] {
-        var current: [PushItem] = []
-        for item in items where try await !isOutdated(item) { current.append(item) }
-        let deadLetters = try await delivery.deliver(current)
-        for item in items where item.originalTime != nil { documents.withLock { $0[item.id] = nil } }
-        return deadLetters
-    }
-
-    private func isOutdated(_ item: PushItem) async throws(PeerFailure) -> Bool {
-        guard let own = item.originalTime else { return false }
-        let standard = try await read("/api/v1/namespaces?namespace=" + PeerPageReader.escaped(item.id), for: item.id)
-        guard let id = standard["standard_id"]?.stringValue else { return false }
-        let found = try await read("/api/v1/memories/" + PeerPageReader.escaped(id), for: item.id)
-        guard let text = found["memory"]?["created_at"]?.stringValue, let created = Timestamp.parse(text) else {
-            return false
+        let resent = items.filter { $0.replaceable != nil }
+        guard !resent.isEmpty else { return try await delivery.deliver(items) }
+        var isOrdered = false
+        if resent.allSatisfy({ $0.presenceTime != nil }) {
+            isOrdered = try await delivery.emptyPushReport()?["orders_standards"] == true
         }
-        // The presence time is the later one if the change replaced one from a fast clock. An import can carry a date
-        // in the future, which would otherwise outrank every change.
-        return max(own, item.presenceTime?.nanoseconds ?? 0) < created && created <= peer.nowNanoseconds()
+        var allowed: [PushItem] = []
+        var withheld: [DeadLetter] = []
+        var found = PeerStandard.absent
+        for item in items {
+            guard !isOrdered, let replaceable = item.replaceable else {
+                allowed.append(item)
+                continue
+            }
+            switch found {
+            // More reads could each take a whole timeout.
+            case .readFailed: break
+            default: found = try await standard(of: item.id)
+            }
+            switch try await decide(item.id, replaceable, found) {
+            case .send: allowed.append(item)
+            case .omit: break
+            case .reject(let reason): withheld += item.deadLetters(reason.storedText)
+            }
+        }
+        return withheld
+            + (try await retryingOnce { () async throws(PeerFailure) in try await delivery.deliver(allowed) })
     }
 
-    /// Returns null if the peer does not tell.
-    private func read(_ target: String, for namespace: String) async throws(PeerFailure) -> JSONValue {
-        if let known = documents.withLock({ $0[namespace]?[target] }) { return known }
-        guard failures.load(ordering: .relaxed) < Self.failuresMax else { return .null }
+    private func decide(
+        _ namespace: String, _ replaceable: PushItem.Replaceable, _ found: PeerStandard
+    ) async throws(PeerFailure) -> Decision {
+        try await peer.read { (reader) throws(StoreError) -> Decision in
+            switch (replaceable, found) {
+            case (.nothing, .absent):
+                return try reader.standardBinding(of: namespace) == nil ? .omit : .reject(.standardConflict)
+            case (.nothing, .memory(let id)):
+                return try reader.isStandard(id, of: namespace) ? .omit : .reject(.standardConflict)
+            case (.nothing, _): return .reject(.standardConflict)
+            case (_, .readFailed): return .reject(.standardUnread)
+            // A peer that denies reads would otherwise get the namespace's memories without their policy.
+            case (_, .absent), (_, .denied): return .send
+            case (.absence, .memory): return .omit
+            case (.earlierState, .memory(let id)):
+                return try reader.wasEverStandard(id, of: namespace) ? .send : .reject(.standardConflict)
+            }
+        }
+    }
+
+    /// - Throws: `PeerFailure` only if pushes fail too, so that a failing read never stops the replication.
+    private func standard(of namespace: String) async throws(PeerFailure) -> PeerStandard {
+        do throws(PeerFailure) {
+            return try await retryingOnce { () async throws(PeerFailure) in try await read(namespace) }
+        } catch {
+            guard try await delivery.emptyPushReport() != nil else { throw error }
+            return .readFailed
+        }
+    }
+
+    private func read(_ namespace: String) async throws(PeerFailure) -> PeerStandard {
         let response: HTTPResponse
-        do throws(ExchangeError) { response = try await peer.client.get(target) } catch {
-            throw try await countedFailure("\(error)")
+        do throws(ExchangeError) {
+            response = try await peer.client.get("/api/v1/namespaces?namespace=" + PeerPageReader.escaped(namespace))
+        } catch {
+            throw PeerFailure(description: "\(error)")
         }
-        guard response.status < 500 else { throw try await countedFailure("status \(response.status)") }
-        guard response.status != 429 else {
-            throw PeerFailure(description: "responded with status 429", retryAfterSeconds: response.retryAfterSeconds)
+        guard response.status < 500, !HTTPResponse.transientClientErrors.contains(response.status) else {
+            throw PeerFailure(
+                description: "responded with status \(response.status)", retryAfterSeconds: response.retryAfterSeconds)
         }
-        let document = response.json ?? .null
-        documents.withLock { $0[namespace, default: [:]][target] = document }
-        failures.store(0, ordering: .relaxed)
-        return document
+        if response.status == 200, response.json == nil { throw PeerFailure(description: "the response is not JSON") }
+        guard let id = response.json?["standard_id"] else { return .denied }
+        return id.stringValue.map { .memory(id: $0) } ?? .absent
     }
 
-    /// An outage of the whole peer does not count, because the read is most needed after one.
-    private func countedFailure(_ cause: String) async throws(PeerFailure) -> PeerFailure {
-        if try await delivery.acceptsEmptyPush() { failures.add(1, ordering: .relaxed) }
-        return PeerFailure(description: "cannot read a namespace's standard: \(cause)")
+    /// Under a rate limit, a page that started over would spend every permitted request on its first reads.
+    private func retryingOnce<Value>(
+        _ request: () async throws(PeerFailure) -> Value
+    ) async throws(PeerFailure) -> Value {
+        do throws(PeerFailure) { return try await request() } catch {
+            await Task.pause(for: .seconds(min(error.retryAfterSeconds ?? 1, Self.retryAfterSecondsMax)))
+            return try await request()
+        }
     }
 }

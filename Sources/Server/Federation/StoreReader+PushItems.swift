@@ -20,7 +20,16 @@ extension StoreReader {
     /// has taken it, an ai-memory v0.6.3 node, which merges by title, has merged that memory into its outdated row.
     /// That memory is therefore sent again too.
     package func pushItems(retrying changes: [Change], for address: String) throws(StoreError) -> [PushItem] {
-        var items = try pushItems(changes, for: address)
+        let conflicts = try deadLetterNumbers(of: address, reason: PushRejection.standardConflict.storedText)
+        var items = try pushItems(changes, for: address).map { item throws(StoreError) -> PushItem in
+            guard item.isOfStandard else { return item }
+            // A later change of the standard is delivered or retried by itself.
+            let lastSet = Change.index(ofNumber: try lastStandardChange(of: item.id) ?? 0)
+            let isMissed = item.changes.contains {
+                !conflicts.contains($0.number) && Change.index(ofNumber: $0.number) >= lastSet
+            }
+            return item.resent(replacing: isMissed ? .earlierState : .nothing)
+        }
         for change in changes {
             let previous = change.kind == .archived ? try archivedMemory(id: change.id) : change.before
             guard let previous, let holder = try titleHolder(for: previous), holder.id != change.id else { continue }
@@ -82,13 +91,13 @@ extension StoreReader {
     func dependents(of memories: [PushItem]) throws(StoreError) -> [PushItem] {
         var found: [PushItem] = []
         for item in memories {
-            // A rejection is dead-lettered under the rename's change number, so that a retry resends all of these
-            // items.
+            // A rejected link is dead-lettered under the rename's change number, so that a retry resends all links.
             guard let change = item.changes.first(where: { $0.detail == Change.renamed }) ?? item.changes.first else {
                 continue
             }
             found += try standardBindings(ofMemory: item.id).map {
-                PushItem.standard($0, change).resent(from: Timestamp.parse($0.updatedAt))
+                let set = Change(number: change.number, kind: .standardSet, id: $0.namespace)
+                return PushItem.standard($0, set).withOwnNumber().resent(replacing: .absence)
             }
             found += try links(of: item.id).map { link in
                 let key = LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation)

@@ -95,13 +95,24 @@ extension StoreReader {
         return found
     }
 
-    /// Returns a peer's dead letters, oldest first, as changes that can be pushed again.
-    public func deadLetteredChanges(of address: String, limit: Int) throws(StoreError) -> [Change] {
+    /// Returns the change numbers of a peer's dead letters that have this reason.
+    public func deadLetterNumbers(of address: String, reason: String) throws(StoreError) -> Set<Int64> {
+        guard database.has(.changeStream) else { return [] }
+        let sql = "SELECT change FROM parked WHERE address = ?1 AND reason = ?2"
+        return Set(try database.rows(sql, [.text(address), .text(reason)]) { $0.int64(0) })
+    }
+
+    /// Returns a peer's dead letters after a change number, oldest first, as changes that can be pushed again. If there
+    /// are none after it, the list starts over.
+    public func deadLetteredChanges(
+        of address: String, after number: Int64 = -1, limit: Int
+    ) throws(StoreError) -> [Change] {
         guard database.has(.changeStream) else { return [] }
         let letters = try database.rows(
-            "SELECT change, kind, id FROM parked WHERE address = ?1 ORDER BY change LIMIT ?2",
-            [.text(address), .count(limit)]
+            "SELECT change, kind, id FROM parked WHERE address = ?1 AND change > ?2 ORDER BY change LIMIT ?3",
+            [.text(address), .integer(number), .count(limit)]
         ) { (number: $0.int64(0), kind: $0.text(1), id: $0.text(2)) }
+        if letters.isEmpty, number >= 0 { return try deadLetteredChanges(of: address, limit: limit) }
         var found: [Change] = []
         for item in letters {
             guard let kind = ChangeKind.allCases.first(where: { $0.name == item.kind }) else { continue }

@@ -24,27 +24,48 @@ import Testing
         }
     }
 
-    @Test func `a full copy replaces a legacy node's earlier standard, and keeps its later ones`() async throws {
+    @Test func `a resend repairs a legacy node that is behind, and reports its own standards`() async throws {
         try await Mesh.run(Mesh.Options(peers: 1)) { mesh in
             let peer = mesh.peers[0]
-            let earlier = try await mesh.client.remember("earlier")
+            let older = try await mesh.client.remember("older")
             let own = try await mesh.client.remember("own")
-            for namespace in ["a%2Freplaced", "cleared", "outdated"] {
+            try await bind("outdated", to: older, at: mesh.client)
+            for namespace in ["a%2Freplaced", "cleared", "lost", "outdated"] {
                 try await bind(namespace, to: own, at: mesh.client)
             }
             try await bind("cleared", to: nil, at: mesh.client)
-            try peer.setPeers([])
-            let later = try await peer.remember("later")
-            for (namespace, id) in ["a%2Freplaced": later, "cleared": later, "outdated": earlier] {
-                let reply = try await peer.call("POST", "/api/v1/namespaces/\(namespace)/standard", ["id": .string(id)])
-                #expect(reply.status == 201)
-            }
-            func standards() -> [String: String] {
-                Dictionary(uniqueKeysWithValues: peer.standards.map { ($0.namespace, $0.standardID) })
-            }
+            try await bindUnannounced(
+                ["a%2Freplaced": older, "cleared": older, "lost": nil, "outdated": older], at: peer)
             try await mesh.client.forgetPeer(peer.url)
-            try await eventually("the copy has arrived") { standards()["outdated"] == own }
-            #expect(standards() == ["a/replaced": later, "cleared": later, "outdated": own])
+            try await eventually("the copy has arrived") { standards(at: peer)["outdated"] == own }
+            try #require(standards(at: peer) == ["a/replaced": older, "cleared": older, "lost": own, "outdated": own])
+            try await waitForRejections(2, at: mesh.client)
+            try await mesh.client.waitUntilPeersHaveAll()
+            #expect(try await peerStatus(at: mesh.client)?["acked_at"]?.stringValue != nil)
+            for namespace in ["a%2Freplaced", "cleared"] { try await bind(namespace, to: own, at: mesh.client) }
+            try await waitForRejections(0, at: mesh.client)
+            #expect(Set(standards(at: peer).values) == [own])
+        }
+    }
+
+    @Test func `the copy after a long outage changes only the standards that the legacy node missed`() async throws {
+        var options = Mesh.Options(peers: 1)
+        options.quorum = 1
+        try await Mesh.run(options) { mesh in
+            let peer = mesh.peers[0]
+            let former = try await mesh.client.remember("former")
+            let own = try await mesh.client.remember("own")
+            for namespace in ["missed", "reverted"] { try await bind(namespace, to: former, at: mesh.client) }
+            for namespace in ["cleared", "kept", "reverted"] { try await bind(namespace, to: own, at: mesh.client) }
+            try await mesh.client.waitUntilPeersHaveAll()
+            try await bindUnannounced(["cleared": nil, "reverted": former], at: peer)
+            peer.inject(PeerFault(.cutOff))
+            try await bind("missed", to: own, at: mesh.client)
+            try await overflowAuditLog(of: mesh.client)
+            peer.inject(nil)
+            try await mesh.client.waitUntilPeersHaveAll()
+            try #require(standards(at: peer) == ["kept": own, "missed": own, "reverted": former])
+            try await waitForRejections(2, at: mesh.client)
         }
     }
 
@@ -78,6 +99,46 @@ import Testing
             #expect(try await client.callAPI("POST", path, ["id": .string(id)]).status == 201)
         } else {
             #expect(try await client.callAPI("DELETE", path).status == 200)
+        }
+    }
+
+    /// Changes standards at a legacy node whose pushes do not arrive.
+    private func bindUnannounced(_ ids: [String: String?], at peer: LegacyNode) async throws {
+        try peer.setPeers([])
+        for (namespace, id) in ids {
+            let path = "/api/v1/namespaces/\(namespace)/standard"
+            if let id {
+                #expect(try await peer.call("POST", path, ["id": .string(id)]).status == 201)
+            } else {
+                #expect(try await peer.call("DELETE", path).status == 200)
+            }
+        }
+    }
+
+    private func standards(at peer: LegacyNode) -> [String: String] {
+        Dictionary(uniqueKeysWithValues: peer.standards.map { ($0.namespace, $0.standardID) })
+    }
+
+    private func waitForRejections(_ count: Int, at client: MemoryClient) async throws {
+        try await eventually("the status shows \(count) rejected changes") {
+            try await peerStatus(at: client)?["refused_changes"]?.integerValue == count
+        }
+    }
+
+    private func peerStatus(at client: MemoryClient) async throws -> JSONValue? {
+        try await client.status(of: 0).document["federation"]?["peers"]?.arrayValue?.first
+    }
+
+    /// Makes every change so far leave the change stream and the audit log.
+    private func overflowAuditLog(of client: MemoryClient) async throws {
+        let limits: JSONValue = ["stream_changes": 1_000, "namespace_changes": 0]
+        let request = ClientRequest(method: "PUT", target: "/api/v2/retention", body: limits.encoded())
+        #expect(try await client.sendOnce(request, to: 0, timeoutMilliseconds: 30_000).response.status == 200)
+        for round in 0..<14 {
+            let rows = (0..<100).map { number -> JSONValue in
+                ["title": .string("filler \(number)"), "content": .string("round \(round)")]
+            }
+            #expect(try await client.callAPI("POST", "/memories/bulk", .array(rows)).status == 200)
         }
     }
 

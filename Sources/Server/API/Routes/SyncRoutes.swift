@@ -22,7 +22,10 @@ enum SyncRoutes {
         let push = try decode(call.body())
         let result = try await call.operations.receive(push, call.caller)
         let report = result.value.report.json(receiver: result.value.receiver, isDryRun: push.isDryRun)
-        return result.response(200, report.adding("store_id", push.storeID == nil ? nil : storeID(call)))
+        guard push.storeID != nil else { return result.response(200, report) }
+        return result.response(
+            200,
+            report.adding("store_id", storeID(call)).adding("orders_standards", .bool(call.operations.ordersStandards)))
     }
 
     /// Returns this store's id. It is sent only to other Mneme stores, so that responses to v0.6.3 keep their exact
@@ -128,6 +131,7 @@ private enum Shapes {
         "pendings_applied": .count, "pending_decisions_applied": .count, "namespace_meta_applied": .count,
         "namespace_meta_cleared": .count, "noop": .count, "skipped": .count, "dry_run": .flag,
         "receiver_agent_id": .text, "receiver_clock": ["entries": .map(.text)], "store_id?": .text,
+        "orders_standards?": .flag,
     ]
 
     static let changed: Shape = [

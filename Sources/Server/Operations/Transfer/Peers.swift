@@ -26,6 +26,9 @@ public struct PeerView: Sendable {
 }
 
 extension MemoryOperations {
+    /// Whether this store ignores a pushed standard that is older than its own.
+    public var ordersStandards: Bool { service.featureLevel() >= FeatureLevel.facts }
+
     private static let sinceDefault = 500
     /// Merges the changes that a peer pushed. The idempotency key is ignored, because peers send the memory's id as the
     /// key for every change to that memory.

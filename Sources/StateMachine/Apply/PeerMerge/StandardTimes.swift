@@ -10,6 +10,11 @@ extension PresenceTime {
     static func id(ofStandard namespace: String) -> String {
         "standard:" + Array(namespace.utf8).withUnsafeBytes { SHA256Digest.hexadecimal(of: $0) }
     }
+
+    /// The id under which a store records that it replaced or cleared this standard. It is not sent to peers.
+    fileprivate static func id(ofFormerStandard memoryID: String, in namespace: String) -> String {
+        id(ofStandard: namespace + "\u{1F}" + memoryID)
+    }
 }
 
 extension Database {
@@ -28,6 +33,41 @@ extension StoreReader {
         let time = try database.standardTime(of: namespace)
         return PresenceTime(id: PresenceTime.id(ofStandard: namespace), nanoseconds: time ?? fallback)
     }
+
+    /// Whether the memory that a peer knows by this id is the namespace's standard.
+    public func isStandard(_ id: String, of namespace: String) throws(StoreError) -> Bool {
+        guard let own = try standardBinding(of: namespace)?.memoryID else { return false }
+        return try ids(forPeerID: id).contains { $0.hasSameBytes(as: own) }
+    }
+
+    /// Whether that memory is or was the namespace's standard. One that was replaced below feature level 14, or before the
+    /// store had peers, is known only while the audit log has the change that set it.
+    public func wasEverStandard(_ id: String, of namespace: String) throws(StoreError) -> Bool {
+        let sql =
+            "SELECT 1 FROM changes WHERE id = ?1 AND other = ?2 AND kind = \(ChangeKind.standardSet.rawValue) LIMIT 1"
+        for id in try ids(forPeerID: id) {
+            if try database.presenceTime(of: PresenceTime.id(ofFormerStandard: id, in: namespace)) != nil {
+                return true
+            }
+            if try database.row(sql, [.text(namespace), .text(id)], { _ in true }) != nil { return true }
+        }
+        return try isStandard(id, of: namespace)
+    }
+
+    /// Returns the number of the change that last set the namespace's standard, if the audit log has it.
+    public func lastStandardChange(of namespace: String) throws(StoreError) -> Int64? {
+        try database.row(
+            """
+            SELECT number FROM changes WHERE id = ?1 AND kind = \(ChangeKind.standardSet.rawValue)
+            ORDER BY number DESC LIMIT 1
+            """, [.text(namespace)]
+        ) { $0.int64(0) }
+    }
+
+    /// The id itself, and that of the memory into which it was merged by title.
+    private func ids(forPeerID id: String) throws(StoreError) -> [String] {
+        [id, try database.holderID(of: id)].compactMap(\.self)
+    }
 }
 
 extension ApplyContext {
@@ -39,6 +79,9 @@ extension ApplyContext {
         let next = min(try database.standardTime(of: namespace) ?? 0, Int64.max - 1) + 1
         // A peer's change does not get its arrival time, which would hide changes that were made while it was in transit.
         try setPresenceTime(PresenceTime(id: id, nanoseconds: origin == nil ? max(entryTime, next) : next))
+        guard let former = try standard(of: namespace)?.memoryID else { return }
+        let formerID = PresenceTime.id(ofFormerStandard: former, in: namespace)
+        try setPresenceTime(PresenceTime(id: formerID, nanoseconds: entryTime))
     }
 
     /// Merges the standards that a peer has set or cleared. A change without a time always applies, as in v0.6.3.
