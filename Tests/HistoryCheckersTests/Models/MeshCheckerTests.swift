@@ -76,6 +76,21 @@ struct MeshCheckerTests {
         #expect(run.result.hasViolation("refuses to restore"))
     }
 
+    @Test(arguments: ["cluster", "old-1"])
+    func `a restore may bring back only the text at which a legacy node skipped a rename`(home: String) {
+        var run = Run()
+        run.change(home, "store", "memory t1", to: "a = 1 [1]")
+        run.change(home, "update", "memory t1", to: "a = 2 [2]")
+        run.change(home, "rename", "memory t1", to: "b = 2 [2]")
+        run.setEverywhere("memory t1", "a = 2 [2]")
+        #expect(run.result.validity == .invalid)
+        run.change(home, "archive", "memory t1", to: "archived")
+        run.change(home, "restore", "memory t1", to: "b = 2 [2]")
+        #expect(run.result.validity == (home == "old-1" ? .valid : .invalid))
+        run.setEverywhere("memory t1", "a = 1 [1]")
+        #expect(run.result.validity == .invalid)
+    }
+
     @Test func `a memory that a legacy node restored and archived may return in every store`() {
         var run = Run()
         run.change("old-1", "restore", "memory t1", to: "a = 1 [1]")

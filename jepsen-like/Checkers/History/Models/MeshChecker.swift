@@ -209,7 +209,10 @@ private struct MeshSubject {
     private static func mayBeRestored(_ text: String, by changes: [MeshChange]) -> Bool {
         guard isLive(text), let written = changes.firstIndex(where: { $0.value == text }) else { return false }
         let missed = changes[(written + 1)...].filter { !$0.isFullyReplicated }
-        return missed.contains { $0.how == "restore" } || !missed.isEmpty && changes.last?.how == "restore"
+        // v0.6.3 acknowledges a rename and skips it, so it lacks the new title until Mneme has relayed that.
+        let wasRenamed = zip(changes, changes.dropFirst()).contains { $0.value == text && $1.how == "rename" }
+        if missed.contains(where: { $0.how == "restore" }) { return true }
+        return (wasRenamed || !missed.isEmpty) && changes.last?.how == "restore"
     }
 
     private static func isLive(_ value: String?) -> Bool { value != nil && value != archived }
