@@ -31,6 +31,7 @@ public struct ClusterInvariants: Sendable {
     private var leaders: [Term: NodeID] = [:]
     private var votes: [NodeTerm: NodeID] = [:]
     private var entries: [LogPosition: Fingerprint] = [:]
+    private var configurations: [LogPosition: Configuration] = [:]
     private var digests: [LogIndex: UInt64] = [:]
     private var seen: [NodeID: Seen] = [:]
     private struct Committed {
@@ -65,7 +66,7 @@ public struct ClusterInvariants: Sendable {
         for view in views {
             seen[view.nodeID] = Seen(
                 incarnation: view.incarnation, term: view.term, commit: view.commit, checked: view.log.last,
-                configuration: view.configuration)
+                configuration: loggedConfiguration(of: view))
         }
         return violations
     }
@@ -105,8 +106,21 @@ public struct ClusterInvariants: Sendable {
                 }
             } else {
                 entries[entry.position] = fingerprint
+                if entry.kind == .configuration { recordConfiguration(entry) }
             }
         }
+    }
+
+    private mutating func recordConfiguration(_ entry: Entry) {
+        do { configurations[entry.position] = try Configuration.decode(entry.payload) } catch {
+            report(.configurationIsSound, "the configuration at \(entry.position) cannot be read: \(error)")
+        }
+    }
+
+    /// The configuration logged at `configurationIndex`, which must be in force, or the node's own if that is unknown.
+    private func loggedConfiguration(of view: ClusterView) -> Configuration {
+        guard let term = view.log.term(at: view.configurationIndex) else { return view.configuration }
+        return configurations[LogPosition(index: view.configurationIndex, term: term)] ?? view.configuration
     }
 
     private mutating func checkCommit(_ view: ClusterView, _ views: [ClusterView]) {
@@ -143,7 +157,7 @@ public struct ClusterInvariants: Sendable {
                     && ($0.log.matches(position) || $0.log.base.index >= position.index)
             }
         }
-        var isDurable = view.configuration.hasQuorum(of: hasEntry)
+        var isDurable = loggedConfiguration(of: view).hasQuorum(of: hasEntry)
         // A leader can commit an entry and then append a configuration, both since the last check.
         if !isDurable, let before = seen[view.nodeID], before.incarnation == view.incarnation,
             max(position.index, before.checked.index) < view.configurationIndex
@@ -163,19 +177,14 @@ public struct ClusterInvariants: Sendable {
 
     /// Checks a committed configuration against the previously committed one (invariant 11).
     private mutating func checkCommittedConfiguration(_ position: LogPosition) {
-        guard let entry = entries[position]?.entry, entry.kind == .configuration else { return }
-        do {
-            let next = try Configuration.decode(entry.payload)
-            if let before = committedConfiguration, !before.everyQuorumIntersects(next) {
-                report(
-                    .configurationIsSound,
-                    "\(next.voters) (outgoing \(next.outgoing)) at \(position) after \(before.voters) "
-                        + "(outgoing \(before.outgoing)): not all quorums intersect")
-            }
-            committedConfiguration = next
-        } catch {
-            report(.configurationIsSound, "the configuration at \(position) cannot be read: \(error)")
+        guard let next = configurations[position] else { return }
+        if let before = committedConfiguration, !before.everyQuorumIntersects(next) {
+            report(
+                .configurationIsSound,
+                "\(next.voters) (outgoing \(next.outgoing)) at \(position) after \(before.voters) "
+                    + "(outgoing \(before.outgoing)): not all quorums intersect")
         }
+        committedConfiguration = next
     }
 
     private mutating func checkLeader(_ view: ClusterView) {
