@@ -355,6 +355,25 @@ import Testing
         #expect(node.takeSent().appendReplies == [.matched(LogIndex(8))])
     }
 
+    @Test func `bug 72: a follower that had no capacity for a probe gets its entries without a heartbeat`() {
+        var node = CoreDriver(terms: [1], term: 1)
+        node.lead()
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)
+        node.propose(1, 2)
+        _ = node.takeSent()
+        func resent(afterRejecting index: UInt64) -> [Int] {
+            let reply = AppendReply(
+                result: .conflict(rejected: LogIndex(index), hint: position(2, 2), lastIndex: LogIndex(2)))
+            node.receive(.appendReply(reply), term: 2)
+            return node.takeSent().appends(to: CoreDriver.two).map(\.entries.count)
+        }
+        #expect(resent(afterRejecting: 3) == [2])
+        #expect(resent(afterRejecting: 3) == [0])
+        #expect(resent(afterRejecting: 4).isEmpty)
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)
+        #expect(node.takeSent().appends(to: CoreDriver.two).map(\.entries.count) == [2])
+    }
+
     @Test func `bug 72: a cluster with a slow applier makes progress, and the slow node catches up`() {
         var options = TestCluster.smallOptions
         options.unappliedBytesMax = 400

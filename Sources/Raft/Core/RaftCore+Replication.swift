@@ -235,7 +235,12 @@ extension RaftCore {
         let progress = peers[peerIndex]
         switch progress.state {
         case .snapshot: return
-        case .probe: guard rejected == progress.next.previous else { return }
+        case .probe:
+            // A peer that had no capacity for the probe's entries asks for them when it has. The repeated probe is
+            // empty, because each heartbeat after a lost append causes the same response.
+            let asksAgain = rejected == progress.next && rejected == progress.match.next
+            if asksAgain, progress.probeOutstanding, rejected > log.base.index { sendAppend(toPeerAt: peerIndex, []) }
+            guard rejected == progress.next.previous else { return }
         case .replicate, .loading: break
         }
         // Ignore a stale response: the peer has since acknowledged this index.
