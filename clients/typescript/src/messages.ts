@@ -3,7 +3,7 @@ import { anyText, prose, text } from "./arguments.js";
 import { InvalidRequest } from "./errors.js";
 import type { Fields } from "./types.js";
 
-// The node's rules for a text. A tool's result that breaks them is skipped. The node refuses any other text in its turn.
+// The node's rules for a text. A tool's result that breaks them is skipped. The node refuses other texts in turn.
 const TEXT_BYTES_MAX = 65_536;
 const CONTROL = /(?![\t\n]|\r\n)\p{Cc}/u;
 
