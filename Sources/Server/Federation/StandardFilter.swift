@@ -7,6 +7,8 @@ import StateMachine
 /// A standard that is sent outside the change stream replaces only what its `PushItem.Replaceable` allows, which is never
 /// a standard that only the peer has had. Other differences become dead letters, so that an operator sees them. No
 /// clock takes part, because no route tells when a peer's standard was set.
+///
+/// A peer that denies reads is the exception: it gets every standard that it may lack, whichever one it has.
 struct StandardFilter: Sendable {
     private enum PeerStandard {
         case absent
