@@ -83,12 +83,12 @@ extension ApplyContext {
         try record(kind, id: memory.id, other: memory.namespace, before: before, subject: memory)
     }
 
-    /// Inserts a peer's row and removes the archived state of its id. If that had another text, the change is recorded
-    /// as a restore, so that the history keeps the text.
+    /// Inserts a peer's row and removes the archived state of its id. If that differs in a field that clients write,
+    /// the change is recorded as a restore, so that the history keeps the archived version.
     func insertReplacingArchived(_ incoming: Memory) throws(StoreError) {
         let archived = meta.has(.historyKeepsReplacedArchive) ? try database.archivedVersion(of: incoming.id) : nil
         try removeIfPresent(.archive, key: [.text(incoming.id)])
-        guard let archived, !archived.content.hasSameBytes(as: incoming.content) else { return try insert(incoming) }
+        guard let archived, !archived.hasSameWrittenFields(as: incoming) else { return try insert(incoming) }
         // `insert(_:as: .restored)` would trust the row's signature.
         let memory = try sealed(incoming, over: nil)
         try insertRow(memory)
@@ -206,5 +206,14 @@ extension ApplyContext {
         textChanges.remove(
             row: existing.row, .init(title: memory.title, content: memory.content, tags: existing.tagsText))
         if textChanges.isLarge { try flushTextIndex() }
+    }
+}
+
+extension Memory {
+    /// Ignores the times, tier and access count, which a restore or a recall changes.
+    package func hasSameWrittenFields(as other: Memory) -> Bool {
+        hasSameTitle(as: other) && content.hasSameBytes(as: other.content) && metadata.hasSameBytes(as: other.metadata)
+            && TagsText.encode(tags).hasSameBytes(as: TagsText.encode(other.tags))
+            && source.hasSameBytes(as: other.source) && priority == other.priority && confidence == other.confidence
     }
 }

@@ -25,7 +25,7 @@ extension ApplyRule {
     static let purgeMarksEarlierText = facts
     /// A restore that a v0.6.3 node processes late does not replace a text that was edited and archived meanwhile.
     static let lateRestoreKeepsArchivedEdit = facts
-    /// The history keeps an archived text that a peer's newer row replaces.
+    /// The history keeps an archived version that a peer's newer row replaces.
     static let historyKeepsReplacedArchive = facts
     /// A Mneme store's change of a standard is ignored if a later one is known. See `StandardTimes.swift`.
     static let laterStandardWins = facts
