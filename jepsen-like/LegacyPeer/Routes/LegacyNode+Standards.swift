@@ -31,7 +31,11 @@ extension LegacyNode {
         guard name == nil && verb == nil || verb == "standard" else { return LegacyNode.unknownRoute(request) }
         switch request.method {
         case "POST": return try await setStandard(request, name)
-        case "GET": return try showStandard(try namespace(name, request))
+        case "GET":
+            let query = try request.query("namespace", "inherit")
+            guard name != nil || query["namespace"] != nil else { return listNamespaces() }
+            let namespace = try namespace(name, request)
+            return .json(200, query["inherit"] == "true" ? inheritedStandards(of: namespace) : standard(of: namespace))
         case "DELETE":
             let namespace = try namespace(name, request)
             let cleared = store { $0.clearStandard(namespace: namespace) }
@@ -111,7 +115,32 @@ extension LegacyNode {
         return try Refusal.unlessStored { () throws(StoreError) in try store.store(new) }
     }
 
-    private func showStandard(_ namespace: String) throws(Refusal) -> PeerReply {
+    private func listNamespaces() -> PeerReply {
+        let counts = Dictionary(grouping: memories, by: \.namespace).mapValues(\.count)
+        let rows = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { row -> JSONValue in
+            ["count": .integer(Int64(row.value)), "namespace": .string(row.key)]
+        }
+        return .json(200, ["namespaces": .array(rows)])
+    }
+
+    /// The chain has `*`, up to eight explicit parents above the first segment, and then each prefix of the path.
+    private func inheritedStandards(of namespace: String) -> JSONValue {
+        let segments = namespace == "*" ? [] : namespace.split(separator: "/")
+        var chain = segments.indices.map { segments[...$0].joined(separator: "/") }
+        while chain.count < segments.count + 8, let top = chain.first,
+            let parent = store({ $0.standards[RowKey(top)]?.parentNamespace }), parent != "*", !chain.contains(parent)
+        {
+            chain.insert(parent, at: 0)
+        }
+        chain.insert("*", at: 0)
+        let standards = chain.map(standard).filter { $0["title"] != nil }
+        return [
+            "chain": .array(chain.map { .string($0) }), "count": .integer(Int64(standards.count)),
+            "namespace": .string(namespace), "standards": .array(standards),
+        ]
+    }
+
+    private func standard(of namespace: String) -> JSONValue {
         let (standard, memory, policy) = store { store in
             let standard = store.standards[RowKey(namespace)]
             return (standard, standard.flatMap { store.memory($0.standardID) }, store.policy(of: namespace)?.policy)
@@ -125,6 +154,6 @@ extension LegacyNode {
             body["priority"] = .integer(Int64(memory.priority))
             body["governance"] = (policy ?? .reportedDefault).json
         }
-        return .json(200, .object(body))
+        return .object(body)
     }
 }
