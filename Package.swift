@@ -349,8 +349,8 @@ let tests: [Target] = [
     .testTarget(
         name: "FederationTests",
         dependencies: [
-            "Federation", "HTTPServer", "JSON", "MnemeHTTPClient", "Operations", "StateMachine", "TestSupport", "TLS",
-            logging, nioCore, nioPosix,
+            "Federation", "HTTPServer", "JSON", "LegacyPeer", "MnemeHTTPClient", "Operations", "StateMachine",
+            "TestSupport", "TLS", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "FleetTests", dependencies: ["Fleet", "HTTPServer", "Operations", "TestSupport", nioPosix]),
     .testTarget(name: "FuzzersTests", dependencies: ["Fuzzers"]),

@@ -8,15 +8,20 @@ import Testing
 @testable import Federation
 @testable import TestSupport
 
-/// What copies, retries and renames do to the standard of a peer at feature level 13, which does not order standards.
+/// What copies and retries do to the standard of a peer at feature level 13, which does not order standards.
 @Suite struct StandardFilterTests {
     /// Replaces the peer's response by a status, given the request's method and number.
     private typealias Fault = @Sendable (String, Int) -> Int?
+
+    private final class Log: Sendable {
+        let messages = Mutex<[String]>([])
+    }
 
     /// The namespace `ops` had the standard `former`, and now has `current`. Both stores have these and `other`.
     private struct Stores {
         let own: APIFixture
         let peer: APIFixture
+        let log = Log()
         var ids: [String: String] = [:]
 
         init(ownLevel: UInt16 = 14, peerLevel: UInt16 = 13) async throws {
@@ -71,10 +76,10 @@ import Testing
                     request.method, request.target, json: String(decoding: request.body, as: UTF8.self))
                 return response(Int(reply.status), reply.text)
             }
-            var planner = PushPlanner(
-                PeerContext(
-                    address: "peer", client: client, sender: "host:test", service: own.service, storeID: { "own" },
-                    nowNanoseconds: { 0 }))
+            let context = PeerContext(
+                address: "peer", client: client, sender: "host:test", service: own.service, storeID: { "own" },
+                nowNanoseconds: { 0 }, notice: { [log] message in log.messages.withLock { $0.append(message) } })
+            var planner = PushPlanner(context)
             let deadLetters = try await planner.send(items)
             try await record(deadLetters)
             return deadLetters.map { PushRejection($0) }
@@ -149,14 +154,13 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `the standard of a rename is retried, unless a later change has replaced it`(isSetAgain: Bool) async throws {
+    func `a postponed standard is retried, unless a later change has replaced it`(isSetAgain: Bool) async throws {
         let stores = try await Stores()
-        let id = try #require(stores.ids["current"])
-        let dependents = try stores.own.service.store.read { reader throws(StoreError) in
-            let rename = Change(number: try reader.changes(after: 0, limit: 1).last, kind: .stored, id: id)
-            return try reader.dependents(of: [.text(.memories, rename, id)])
+        let last = try stores.own.service.store.read { reader throws(StoreError) in
+            try reader.changes(after: 0, limit: 1).last
         }
-        #expect(try await stores.deliver(dependents) { method, _ in method == "GET" ? 503 : nil } == [.standardUnread])
+        let items = try PushItemTests.fullCopy(of: stores.own, through: last, isKnown: false).filter(\.isOfStandard)
+        #expect(try await stores.deliver(items) { method, _ in method == "GET" ? 503 : nil } == [.standardUnread])
         if isSetAgain { await stores.bind("other", at: stores.own) }
         #expect(try await stores.retry() == (isSetAgain ? [.standardConflict] : []))
         #expect(await stores.peerStandard == (isSetAgain ? nil : "current"))
@@ -168,17 +172,12 @@ import Testing
         #expect(await stores.peerStandard == "current")
     }
 
-    @Test(arguments: [nil, "former", "other"])
-    func `a rename restores only a missing standard, unless its page also sets it`(state: String?) async throws {
+    @Test func `the log names the standard and parent that a copy replaces`() async throws {
         let stores = try await Stores()
-        await stores.bind(state, at: stores.peer)
-        let (page, dependents) = try stores.own.service.store.read { reader throws(StoreError) in
-            let page = try reader.pushItems(reader.changes(after: 0, limit: 99).changes, for: "peer")
-            return (page, try reader.dependents(of: page.filter { $0.list == .memories }))
-        }
-        #expect(try await stores.deliver(dependents).isEmpty)
-        #expect(await stores.peerStandard == state ?? "current")
-        #expect(try await stores.deliver(PushItem.merging(page + dependents)).isEmpty)
-        #expect(await stores.peerStandard == "current")
+        let id = try #require(stores.ids["former"])
+        let binding = #"{"id":"\#(id)","parent":"org"}"#
+        #expect(await stores.peer.send("POST", "/api/v1/namespaces/ops/standard", json: binding).status == 201)
+        #expect(try await stores.copy().isEmpty)
+        #expect(stores.log.messages.withLock { $0 }.last?.hasSuffix("it had \(id) with the parent org") == true)
     }
 }

@@ -120,6 +120,6 @@ public final class Federation: Sendable {
             address: peer.text,
             client: PeerClient(quorumTimeoutMilliseconds: options.quorumTimeoutMilliseconds, transport: transport),
             sender: options.sender, service: service, storeID: storeID,
-            nowNanoseconds: { [clock] in clock.wallNanoseconds() })
+            nowNanoseconds: { [clock] in clock.wallNanoseconds() }, notice: { [logger] in logger.notice("\($0)") })
     }
 }

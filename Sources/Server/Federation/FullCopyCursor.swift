@@ -135,7 +135,7 @@ struct FullCopyCursor: Hashable, Sendable {
     }
 
     private func isUnacknowledged(_ binding: StandardBinding, _ reader: StoreReader) throws(StoreError) -> Bool {
-        if let number = try reader.lastStandardChange(of: binding.namespace) { return number > acked }
+        if let number = try reader.lastStandardChange(.standardSet, of: binding.namespace) { return number > acked }
         // The change has left the audit log.
         guard let ackedAt, let limit = Timestamp.parse(ackedAt), let set = Timestamp.parse(binding.updatedAt) else {
             return true

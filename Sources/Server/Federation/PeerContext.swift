@@ -12,10 +12,13 @@ package struct PeerContext: Sendable {
     /// Identifies this cluster to other Mneme stores.
     let storeID: @Sendable () -> String?
     let nowNanoseconds: @Sendable () -> Int64
+    /// Writes a line to the node's log.
+    let notice: @Sendable (String) -> Void
 
     package init(
         address: String, client: PeerClient, sender: String, service: any MemoryService,
-        storeID: @escaping @Sendable () -> String?, nowNanoseconds: @escaping @Sendable () -> Int64
+        storeID: @escaping @Sendable () -> String?, nowNanoseconds: @escaping @Sendable () -> Int64,
+        notice: @escaping @Sendable (String) -> Void = { _ in }
     ) {
         self.address = address
         self.client = client
@@ -23,6 +26,7 @@ package struct PeerContext: Sendable {
         self.service = service
         self.storeID = storeID
         self.nowNanoseconds = nowNanoseconds
+        self.notice = notice
     }
 
     /// Reads the local store. A failure aborts the current push or pull, which is retried later.

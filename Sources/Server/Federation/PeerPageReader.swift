@@ -76,8 +76,7 @@ struct PeerPageReader {
             guard let body = result.page else {
                 let status = result.response.status
                 isUnsupported = status == 200 || Self.unsupported.contains(status)
-                throw PeerFailure(
-                    description: "responded with status \(status): \(result.response.bodyText.prefix(200))")
+                throw PeerFailure(result.response)
             }
             return read(body)
         }

@@ -4,13 +4,6 @@ import LegacySync
 import MnemeHTTPClient
 import StateMachine
 
-/// A failure that affects the peer as a whole rather than one item. The push or pull is retried later.
-package struct PeerFailure: Error, CustomStringConvertible {
-    package var description: String
-    /// The delay that the peer requested with `Retry-After`.
-    var retryAfterSeconds: Int64?
-}
-
 /// Sends items to one peer in batches and interprets its responses.
 ///
 /// If the peer rejects a batch, the batch is bisected and the rejected item is dead-lettered (set aside for a later
@@ -29,6 +22,14 @@ struct PushDelivery: Sendable {
     var storeID: @Sendable () -> String? = { nil }
     let post: Post
     let prerequisites: Prerequisites
+    var retriesOnce = false
+
+    /// Repeats each failed request once, because the reads before it may have used up a rate limit.
+    var afterReads: PushDelivery {
+        var delivery = self
+        delivery.retriesOnce = true
+        return delivery
+    }
 
     /// Sends the items, list by list.
     /// - Returns: Dead letters for the items that the peer rejected.
@@ -36,14 +37,15 @@ struct PushDelivery: Sendable {
         try await deliver(items, isDryRun: false).deadLetters
     }
 
+    /// Returns dead letters for the items that the peer would reject, and changes nothing there.
+    func dryRun(_ items: [PushItem]) async throws(PeerFailure) -> [DeadLetter] {
+        try await deliver(items, isDryRun: true).deadLetters
+    }
+
     /// Deletes an ai-memory v0.6.3 node's rows of these memories, so that their current versions can replace them.
-    /// - Returns: The items whose old rows remain because the node rejects the new version or the deletion, and whether
-    ///   any row was deleted.
+    /// - Returns: Dead letters for the items whose deletion the node rejected, and whether any row was deleted.
     func removeRows(of items: [PushItem]) async throws(PeerFailure) -> (refused: [DeadLetter], foundAny: Bool) {
-        // Do a dry run first. If the node would reject the new row, for example for its size, it must keep the old one.
-        let refused = try await deliver(items, isDryRun: true).deadLetters
-        let refusedIDs = Set(refused.map(\.id))
-        let deletions = items.filter { !refusedIDs.contains($0.id) }.map { item in
+        let deletions = items.map { item in
             var deletion = item
             deletion.list = .deletions
             deletion.json = JSONValue.string(item.id).encoded()
@@ -51,7 +53,7 @@ struct PushDelivery: Sendable {
             return deletion
         }
         let result = try await deliver(deletions, isDryRun: false)
-        return (refused + result.deadLetters, result.deletedCount > 0)
+        return (result.deadLetters, result.deletedCount > 0)
     }
 
     private struct Outcome {
@@ -100,10 +102,19 @@ struct PushDelivery: Sendable {
         return true
     }
 
-    /// Posts one push request.
-    /// - Returns: The reason why the peer rejected at least one item, or nil if it accepted all of them.
     private func push(
         _ items: [PushItem], isDryRun: Bool = false, _ outcome: inout Outcome
+    ) async throws(PeerFailure) -> PushRejection? {
+        guard retriesOnce else { return try await pushOnce(items, isDryRun: isDryRun, &outcome) }
+        return try await PeerFailure.retryingOnce { () async throws(PeerFailure) in
+            try await pushOnce(items, isDryRun: isDryRun, &outcome)
+        }
+    }
+
+    /// Posts one push request.
+    /// - Returns: The reason why the peer rejected at least one item, or nil if it accepted all of them.
+    private func pushOnce(
+        _ items: [PushItem], isDryRun: Bool, _ outcome: inout Outcome
     ) async throws(PeerFailure) -> PushRejection? {
         // After a leader change, the new leader may already be pushing newer changes.
         guard !Task.isCancelled else { throw PeerFailure(description: "this node is no longer the leader") }
@@ -146,9 +157,7 @@ struct PushDelivery: Sendable {
             let mayConcernItem =
                 (401..<500).contains(response.status) && !HTTPResponse.transientClientErrors.contains(response.status)
             if mayConcernItem, try await emptyPushReport() != nil { return .error("\(response.status): \(text)") }
-            throw PeerFailure(
-                description: "responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")",
-                retryAfterSeconds: response.retryAfterSeconds)
+            throw PeerFailure(response)
         }
     }
 

@@ -30,6 +30,8 @@ package struct PushItem: Hashable, Sendable {
     enum Replaceable {
         /// The peer may have changed the standard after it received this one, so the two are only compared.
         case nothing
+        /// Like `nothing`, but not reported for a peer that denies reads, which no retry could resolve.
+        case nothingAfterRename
         /// Only a missing standard, because this store has deleted the peer's row of its memory.
         case absence
         /// The peer has missed the change: it has no standard, or one that the namespace has had here.
@@ -68,6 +70,9 @@ package struct PushItem: Hashable, Sendable {
 
     /// When the first of its changes arrived here; nil unless all of them came from other stores.
     var relayedAt: Int64? { changes.allSatisfy { $0.origin != nil } ? changes.first?.atNanoseconds : nil }
+
+    /// The change under whose number the links and standards of a replaced row are sent.
+    var renameChange: Change? { changes.first { $0.detail == Change.renamed } ?? changes.first }
 
     var isOfStandard: Bool { list == .standards || list == .clears }
 
@@ -110,10 +115,6 @@ package struct PushItem: Hashable, Sendable {
             }
             item.changes = merged[index].changes + item.changes
             item.isOutdatedAtPeer = item.isOutdatedAtPeer || merged[index].isOutdatedAtPeer
-            // A change of the standard keeps its effect when a rename resends the same standard.
-            if item.replaceable == .absence, merged[index].replaceable != .nothing {
-                item.replaceable = merged[index].replaceable
-            }
             merged[index] = item
         }
         return merged
@@ -140,11 +141,17 @@ package struct PushItem: Hashable, Sendable {
     }
 
     static func standard(_ binding: StandardBinding, _ change: Change) -> PushItem {
+        let element = standardElement(
+            binding.namespace, memoryID: binding.memoryID, parent: binding.parent, updatedAt: binding.updatedAt)
+        return PushItem(.standards, change, id: binding.namespace, json: element.encoded())
+    }
+
+    static func standardElement(_ namespace: String, memoryID: String, parent: String?, updatedAt: String) -> JSONValue
+    {
         var object = JSONObject([
-            ("namespace", .string(binding.namespace)), ("standard_id", .string(binding.memoryID)),
-            ("updated_at", .string(binding.updatedAt)),
+            ("namespace", .string(namespace)), ("standard_id", .string(memoryID)), ("updated_at", .string(updatedAt)),
         ])
-        if let parent = binding.parent { object["parent_namespace"] = .string(parent) }
-        return PushItem(.standards, change, id: binding.namespace, json: JSONValue.object(object).encoded())
+        if let parent { object["parent_namespace"] = .string(parent) }
+        return .object(object)
     }
 }

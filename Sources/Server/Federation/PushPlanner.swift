@@ -8,7 +8,7 @@ import StateMachine
 /// precautions:
 ///
 /// - It merges by title and cannot rename. Its row of a renamed memory is therefore deleted before any row of the page
-///   is sent, after a check that the row has no newer text.
+///   is sent, after a check that the row has no newer text. `RenameJournal` keeps its links and standards.
 /// - It keeps no tombstones, and its pushes do not identify their source address. A row that is relayed back to it can
 ///   undo a deletion that it is still pushing to this store. A relayed row (one that came from another store) is
 ///   therefore sent only if the node lacks it, and only after such a deletion has had time to arrive. The same applies
@@ -25,6 +25,7 @@ package struct PushPlanner: Sendable {
     private let peer: PeerContext
     private let delivery: PushDelivery
     private let filter: StandardFilter
+    private let journal: RenameJournal
     /// Relayed rows that wait for their delay to pass.
     private var postponed: [PushItem] = []
     /// When a v0.6.3 node confirmed the restore of each memory.
@@ -41,6 +42,7 @@ package struct PushPlanner: Sendable {
                 try await peer.read { (reader) throws(StoreError) in try reader.prerequisites(of: item) }
             })
         filter = StandardFilter(peer: peer, delivery: delivery)
+        journal = RenameJournal(peer: peer, filter: StandardFilter(peer: peer, delivery: delivery.afterReads))
     }
 
     /// The nanoseconds until the first postponed row is due, or nil if no row is postponed.
@@ -133,7 +135,8 @@ package struct PushPlanner: Sendable {
             guard item.isOutdatedAtPeer, let own = item.memory else { return false }
             return remoteRows[item.id].map { !own.hasSameTitle(as: $0) } ?? true
         }
-        let removal = try await delivery.removeRows(of: outdated)
+        let start = peer.nowNanoseconds()
+        let removal = try await removeRows(of: outdated, seen: remoteRows)
         var later: [PushItem] = []
         items.removeAll { item in
             guard item.list == .memories || item.list == .restores else { return false }
@@ -149,13 +152,57 @@ package struct PushPlanner: Sendable {
         }
         let withheld = Set(later.map(\.id) + removal.refused.map(\.id))
         replaced.removeAll { withheld.contains($0.id) }
-        let dependents =
-            replaced.isEmpty
-            ? []
-            : try await peer.read { [replaced] (reader) throws(StoreError) in
-                try reader.dependents(of: replaced)
+        return (removal.refused + (try await deliver(items, replacing: replaced, readAt: start)), later)
+    }
+
+    /// Deletes the rows that a v0.6.3 node has under other titles, unless something would be lost with them.
+    /// - Parameter seen: The node's rows that have been merged here.
+    private func removeRows(
+        of items: [PushItem], seen: [String: Memory]
+    ) async throws(PeerFailure) -> (refused: [DeadLetter], foundAny: Bool) {
+        // If the node would reject the new row, for example for its size, it must keep the old one.
+        let rejected = try await delivery.afterReads.dryRun(items)
+        let rejectedIDs = Set(rejected.map(\.id))
+        let saved = try await journal.save(items.filter { !rejectedIDs.contains($0.id) })
+        let removal = try await PeerFailure.retryingOnce(requestCount: 2) { () async throws(PeerFailure) in
+            try await delivery.removeRows(of: stillOutdated(saved.outdated, seen: seen))
+        }
+        return (rejected + saved.refused + removal.refused, removal.foundAny)
+    }
+
+    /// Reads the rows again just before each attempt to delete them, because a client may have edited one since, or
+    /// another store may have replaced it.
+    private func stillOutdated(_ items: [PushItem], seen: [String: Memory]) async throws(PeerFailure) -> [PushItem] {
+        let latest = try await fetchRemoteRows(items)
+        var outdated: [PushItem] = []
+        for item in items where peer.client.kind == .legacy {
+            if let row = latest[item.id], let own = item.memory {
+                if own.hasSameTitle(as: row) { continue }
+                if row.isNewer(than: own), row.updatedAt != seen[item.id]?.updatedAt {
+                    throw PeerFailure(description: "memory \(item.id) was changed there during its rename")
+                }
             }
-        return (removal.refused + (try await filter.deliver(PushItem.merging(items + dependents))), later)
+            outdated.append(item)
+        }
+        return outdated
+    }
+
+    /// Sends the items, and what depends on the replaced rows. The node gets its own standards back first, so that
+    /// changes of standards meet the state that it had before the deletion.
+    /// - Parameter start: When the journal began to read the node.
+    private func deliver(
+        _ items: [PushItem], replacing replaced: [PushItem], readAt start: Int64
+    ) async throws(PeerFailure) -> [DeadLetter] {
+        guard !replaced.isEmpty else { return try await filter.deliver(PushItem.merging(items)) }
+        let dependents = try await peer.read { (reader) throws(StoreError) in
+            try reader.dependents(of: replaced, concurrentAfter: start - Self.relayDelayNanoseconds)
+        }
+        var deadLetters = try await delivery.afterReads.deliver(
+            PushItem.merging(items + dependents).filter { !$0.isOfStandard })
+        let journaled = try await journal.restore(replaced)
+        deadLetters += try await journal.filter.deliver(items.filter(\.isOfStandard))
+        let others = dependents.filter { $0.isOfStandard && !journaled.namespaces.contains($0.id) }
+        return deadLetters + (try await filter.deliver(others)) + journaled.remaining
     }
 
     /// Fetches the peer's rows of the memories that are relayed or to be replaced. The response also reveals the kind

@@ -11,8 +11,13 @@ enum PushRejection: Equatable {
     case standardConflict
     /// `StandardFilter` withheld the item until it can read the peer's standard.
     case standardUnread
-    /// The peer responded with an error; the text begins with the status. Only this case counts against a quorum.
+    /// An entry of `RenameJournal`: a link or standard that the peer must get back.
+    case awaitsRename(json: String)
+    /// The peer responded with an error, usually a status that the text begins with. Only this case counts against a
+    /// quorum.
     case error(String)
+
+    private static let awaitsRenamePrefix = "to be restored after a rename: "
 
     /// The text that a dead letter stores. It is part of the replicated state and must not be reworded.
     var storedText: String {
@@ -22,6 +27,7 @@ enum PushRejection: Equatable {
         case .skipped: "the node skipped it"
         case .standardConflict: "the peer's standard differs or cannot be read, and was kept"
         case .standardUnread: "the peer's standard could not be read"
+        case .awaitsRename(let json): Self.awaitsRenamePrefix + json
         case .error(let text): DeadLetter.rejectionPrefix + text
         }
     }
@@ -32,6 +38,8 @@ enum PushRejection: Equatable {
         let fixed: [Self] = [.missing, .skippedByLegacyNode, .skipped, .standardConflict, .standardUnread]
         if item.reason.hasPrefix(DeadLetter.rejectionPrefix) {
             self = .error(String(item.reason.dropFirst(DeadLetter.rejectionPrefix.count)))
+        } else if item.reason.hasPrefix(Self.awaitsRenamePrefix) {
+            self = .awaitsRename(json: String(item.reason.dropFirst(Self.awaitsRenamePrefix.count)))
         } else if let known = fixed.first(where: { $0.storedText == item.reason }) {
             self = known
         } else {

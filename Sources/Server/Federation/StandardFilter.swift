@@ -1,5 +1,3 @@
-import MnemeHTTPClient
-import Retry
 import StateMachine
 
 /// Guards the standards of a peer that applies them in order of arrival, as v0.6.3 and feature levels below 14 do.
@@ -24,10 +22,9 @@ struct StandardFilter: Sendable {
         case reject(PushRejection)
     }
 
-    private static let retryAfterSecondsMax: Int64 = 5
-
     let peer: PeerContext
     let delivery: PushDelivery
+    var lookup: PeerLookup { PeerLookup(client: peer.client, delivery: delivery) }
 
     /// - Returns: Dead letters for the items that were withheld, or that the peer rejected.
     func deliver(_ items: [PushItem]) async throws(PeerFailure) -> [DeadLetter] {
@@ -51,13 +48,14 @@ struct StandardFilter: Sendable {
             default: found = try await standard(of: item.id)
             }
             switch try await decide(item.id, replaceable, found) {
-            case .send: allowed.append(item)
+            case .send:
+                if replaceable == .earlierState { await logReplaced(found, in: item.id) }
+                allowed.append(item)
             case .omit: break
             case .reject(let reason): withheld += item.deadLetters(reason.storedText)
             }
         }
-        return withheld
-            + (try await retryingOnce { () async throws(PeerFailure) in try await delivery.deliver(allowed) })
+        return withheld + (try await delivery.afterReads.deliver(allowed))
     }
 
     private func decide(
@@ -65,11 +63,12 @@ struct StandardFilter: Sendable {
     ) async throws(PeerFailure) -> Decision {
         try await peer.read { (reader) throws(StoreError) -> Decision in
             switch (replaceable, found) {
+            case (.nothingAfterRename, .denied): return .omit
             case (.nothing, .absent):
                 return try reader.standardBinding(of: namespace) == nil ? .omit : .reject(.standardConflict)
-            case (.nothing, .memory(let id)):
+            case (.nothing, .memory(let id)), (.nothingAfterRename, .memory(let id)):
                 return try reader.isStandard(id, of: namespace) ? .omit : .reject(.standardConflict)
-            case (.nothing, _): return .reject(.standardConflict)
+            case (.nothing, _), (.nothingAfterRename, _): return .reject(.standardConflict)
             case (_, .readFailed): return .reject(.standardUnread)
             // A peer that denies reads would otherwise get the namespace's memories without their policy.
             case (_, .absent), (_, .denied): return .send
@@ -80,39 +79,33 @@ struct StandardFilter: Sendable {
         }
     }
 
-    /// - Throws: `PeerFailure` only if pushes fail too, so that a failing read never stops the replication.
     private func standard(of namespace: String) async throws(PeerFailure) -> PeerStandard {
-        do throws(PeerFailure) {
-            return try await retryingOnce { () async throws(PeerFailure) in try await read(namespace) }
+        do throws(PeerLookup.Failure) {
+            return try await lookup.standardID(of: namespace).map { .memory(id: $0) } ?? .absent
         } catch {
-            guard try await delivery.emptyPushReport() != nil else { throw error }
-            return .readFailed
+            switch error {
+            case .denied: return .denied
+            case .unreadable: return .readFailed
+            case .peer(let failure): throw failure
+            }
         }
     }
 
-    private func read(_ namespace: String) async throws(PeerFailure) -> PeerStandard {
-        let response: HTTPResponse
-        do throws(ExchangeError) {
-            response = try await peer.client.get("/api/v1/namespaces?namespace=" + PeerPageReader.escaped(namespace))
-        } catch {
-            throw PeerFailure(description: "\(error)")
+    /// A peer that returned to an earlier state looks like one that is behind, so the log says how to undo the change.
+    private func logReplaced(_ found: PeerStandard, in namespace: String) async {
+        var previous: String
+        switch found {
+        case .absent: previous = "it had none"
+        case .denied, .readFailed: previous = "its own is unknown, because it denies reads"
+        case .memory(let id):
+            previous = "it had \(id)"
+            do throws(PeerLookup.Failure) {
+                let standard = try await lookup.inheritedStandards(of: namespace).first { $0.namespace == namespace }
+                if let parent = standard?.parent { previous += " with the parent \(parent)" }
+            } catch {
+                previous += " with an unknown parent"
+            }
         }
-        guard response.status < 500, !HTTPResponse.transientClientErrors.contains(response.status) else {
-            throw PeerFailure(
-                description: "responded with status \(response.status)", retryAfterSeconds: response.retryAfterSeconds)
-        }
-        if response.status == 200, response.json == nil { throw PeerFailure(description: "the response is not JSON") }
-        guard let id = response.json?["standard_id"] else { return .denied }
-        return id.stringValue.map { .memory(id: $0) } ?? .absent
-    }
-
-    /// Under a rate limit, a page that started over would spend every permitted request on its first reads.
-    private func retryingOnce<Value>(
-        _ request: () async throws(PeerFailure) -> Value
-    ) async throws(PeerFailure) -> Value {
-        do throws(PeerFailure) { return try await request() } catch {
-            await Task.pause(for: .seconds(min(error.retryAfterSeconds ?? 1, Self.retryAfterSecondsMax)))
-            return try await request()
-        }
+        peer.notice("sending the standard of \(namespace), or its removal, to peer \(peer.address): \(previous)")
     }
 }

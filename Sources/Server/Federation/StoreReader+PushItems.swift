@@ -20,11 +20,18 @@ extension StoreReader {
     /// has taken it, an ai-memory v0.6.3 node, which merges by title, has merged that memory into its outdated row.
     /// That memory is therefore sent again too.
     package func pushItems(retrying changes: [Change], for address: String) throws(StoreError) -> [PushItem] {
-        let conflicts = try deadLetterNumbers(of: address, reason: PushRejection.standardConflict.storedText)
+        let letters = try deadLetters(of: address, limit: DeadLetter.perPeerMax)
+        let journaled = Set(letters.filter { $0.journalElement != nil }.map(\.change))
+        var changes = changes
+        // An entry of `RenameJournal` is retried by finishing its rename.
+        for index in changes.indices where journaled.contains(changes[index].number) {
+            changes[index].detail = Change.renamed
+        }
+        let conflicts = Set(letters.filter { PushRejection($0) == .standardConflict }.map(\.change))
         var items = try pushItems(changes, for: address).map { item throws(StoreError) -> PushItem in
             guard item.isOfStandard else { return item }
             // A later change of the standard is delivered or retried by itself.
-            let lastSet = Change.index(ofNumber: try lastStandardChange(of: item.id) ?? 0)
+            let lastSet = Change.index(ofNumber: try lastStandardChange(.standardSet, of: item.id) ?? 0)
             let isMissed = item.changes.contains {
                 !conflicts.contains($0.number) && Change.index(ofNumber: $0.number) >= lastSet
             }
@@ -87,17 +94,23 @@ extension StoreReader {
     }
 
     /// Returns the links of these memories, and the bindings that make them a namespace's standard (its standing
-    /// instructions). A v0.6.3 node removes both together with the memories' rows.
-    func dependents(of memories: [PushItem]) throws(StoreError) -> [PushItem] {
+    /// instructions). A v0.6.3 node removes both together with the memories' rows. `RenameJournal` restores the
+    /// standards that the node had, so a binding is normally only compared.
+    /// - Parameter time: A standard that another store set after it may have reached the node too late for the journal.
+    func dependents(of memories: [PushItem], concurrentAfter time: Int64) throws(StoreError) -> [PushItem] {
         var found: [PushItem] = []
         for item in memories {
             // A rejected link is dead-lettered under the rename's change number, so that a retry resends all links.
-            guard let change = item.changes.first(where: { $0.detail == Change.renamed }) ?? item.changes.first else {
-                continue
-            }
-            found += try standardBindings(ofMemory: item.id).map {
-                let set = Change(number: change.number, kind: .standardSet, id: $0.namespace)
-                return PushItem.standard($0, set).withOwnNumber().resent(replacing: .absence)
+            guard let change = item.renameChange else { continue }
+            for binding in try standardBindings(ofMemory: item.id) {
+                let set = Change(number: change.number, kind: .standardSet, id: binding.namespace)
+                let number = try lastStandardChange(.standardSet, of: binding.namespace) ?? 0
+                let last = try changes(through: number, limit: 1).first
+                // A later local change is pushed by itself.
+                if number > change.number, last?.origin == nil { continue }
+                let isConcurrent = last.map { $0.origin != nil && $0.atNanoseconds > time } ?? false
+                let replaceable: PushItem.Replaceable = isConcurrent ? .absence : .nothingAfterRename
+                found.append(PushItem.standard(binding, set).withOwnNumber().resent(replacing: replaceable))
             }
             found += try links(of: item.id).map { link in
                 let key = LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation)
@@ -140,8 +153,8 @@ extension StoreReader {
                 return change.detail == Change.renamed ? try itemFreeingTitle(change) : []
             }
             // A peer may have pulled a restored memory back under a title that it had before it was archived.
-            // Another store's new text for an archived memory is relayed as an ordinary write, without a deletion.
-            let isRelayedEdit = !isLocal && change.before.map { $0.content != memory.content } == true
+            // Another store's edit of an archived memory is relayed as an ordinary write, without a deletion.
+            let isRelayedEdit = !isLocal && change.before.map(memory.isEdit) == true
             let item = try item(memory, change, isOutdated: isRenamed || change.kind == .restored && !isRelayedEdit)
             guard change.kind == .restored, isLocal, memory.isUnchanged(since: change) else { return [item] }
             return [.text(.restores, change, change.id), item]
@@ -207,6 +220,10 @@ extension StoreReader {
 }
 
 extension Memory {
+    fileprivate func isEdit(of earlier: Memory) -> Bool {
+        content != earlier.content || hasSameTitle(as: earlier) && !hasSameWrittenFields(as: earlier)
+    }
+
     /// Whether the memory has not been written since the change. A restore is sent only then, because the timestamp
     /// that the peer assigns to it would hide a later write.
     fileprivate func isUnchanged(since change: Change) -> Bool { version == Change.index(ofNumber: change.number) }

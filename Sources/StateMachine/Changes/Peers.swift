@@ -9,8 +9,8 @@ extension ApplyContext {
         } ?? false
     }
 
-    /// Adds or updates a dead letter. At `countMax` the oldest is evicted, because dead letters are a report for
-    /// operators, not a durable queue.
+    /// Adds or updates a dead letter. At `countMax` the oldest is evicted, so a caller that relies on a dead
+    /// letter must first check that there is room.
     /// - Returns: false if the change was already dead-lettered.
     func addDeadLetter(
         _ item: DeadLetter, of address: String, at: String, countMax: Int64

@@ -95,13 +95,6 @@ extension StoreReader {
         return found
     }
 
-    /// Returns the change numbers of a peer's dead letters that have this reason.
-    public func deadLetterNumbers(of address: String, reason: String) throws(StoreError) -> Set<Int64> {
-        guard database.has(.changeStream) else { return [] }
-        let sql = "SELECT change FROM parked WHERE address = ?1 AND reason = ?2"
-        return Set(try database.rows(sql, [.text(address), .text(reason)]) { $0.int64(0) })
-    }
-
     /// Returns a peer's dead letters after a change number, oldest first, as changes that can be pushed again. If there
     /// are none after it, the list starts over.
     public func deadLetteredChanges(

@@ -210,6 +210,8 @@ public struct DeadLetter: CommandBody {
     /// that a peer skipped in an accepted push, so that peer still counts toward the write quorum, as in ai-memory
     /// v0.6.3.
     public static let rejectionPrefix = "answered "
+    /// The number of dead letters that are kept for one peer.
+    public static let perPeerMax = Int(ChangeLimits.deadLettersPerPeerMax)
 
     /// Number of the change.
     public var change: Int64

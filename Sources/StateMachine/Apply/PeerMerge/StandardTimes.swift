@@ -54,13 +54,11 @@ extension StoreReader {
         return try isStandard(id, of: namespace)
     }
 
-    /// Returns the number of the change that last set the namespace's standard, if the audit log has it.
-    public func lastStandardChange(of namespace: String) throws(StoreError) -> Int64? {
+    /// Returns the number of the change that last set or cleared the namespace's standard, if the audit log has it.
+    public func lastStandardChange(_ kind: ChangeKind, of namespace: String) throws(StoreError) -> Int64? {
         try database.row(
-            """
-            SELECT number FROM changes WHERE id = ?1 AND kind = \(ChangeKind.standardSet.rawValue)
-            ORDER BY number DESC LIMIT 1
-            """, [.text(namespace)]
+            "SELECT number FROM changes WHERE id = ?1 AND kind = \(kind.rawValue) ORDER BY number DESC LIMIT 1",
+            [.text(namespace)]
         ) { $0.int64(0) }
     }
 
