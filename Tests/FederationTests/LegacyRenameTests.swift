@@ -134,6 +134,19 @@ import Testing
         Issue.record("the rename needs too many requests")
     }
 
+    @Test(arguments: [#"{"title":"new rules"}"#, #"{"content":"edited"}"#])
+    func `an archiving removes the node's standards, although a restore follows it`(body: String) async throws {
+        let stores = try await Stores()
+        await stores.bind("team")
+        try await stores.push()
+        #expect(await stores.own.send("POST", "/api/v1/archive", json: #"{"ids":["\#(stores.id)"]}"#).status == 200)
+        #expect(await stores.own.send("POST", "/api/v1/archive/\(stores.id)/restore").status == 200)
+        await stores.rename(body)
+        #expect(try await stores.push().isEmpty)
+        #expect(stores.peer.memory(stores.id) != nil)
+        #expect(stores.standards.isEmpty)
+    }
+
     @Test func `a policy that the node applies to another namespace survives`() async throws {
         let stores = try await Stores(metadata: #"{"governance":{"write":"owner"}}"#)
         try await stores.linkAtPeer()

@@ -85,6 +85,8 @@ struct RenameJournal: Sendable {
         of item: PushItem, _ standards: inout [String: [PeerLookup.Standard]]
     ) async throws(PeerLookup.Failure) -> [JSONValue]? {
         guard let memory = item.memory else { return nil }
+        // The deletion then also stands for a removal that the node has missed, which ends its links and standards.
+        if item.changes.contains(where: { $0.kind == .archived || $0.kind == .deleted }) { return [] }
         let own: (bindings: [StandardBinding], links: Set<[String?]>)
         do throws(PeerFailure) {
             own = try await peer.read { (reader) throws(StoreError) in

@@ -49,7 +49,7 @@ struct StandardFilter: Sendable {
             }
             switch try await decide(item.id, replaceable, found) {
             case .send:
-                if replaceable == .earlierState { await logReplaced(found, in: item.id) }
+                if replaceable == .earlierState { await logReplaced(found, by: item) }
                 allowed.append(item)
             case .omit: break
             case .reject(let reason): withheld += item.deadLetters(reason.storedText)
@@ -92,7 +92,8 @@ struct StandardFilter: Sendable {
     }
 
     /// A peer that returned to an earlier state looks like one that is behind, so the log says how to undo the change.
-    private func logReplaced(_ found: PeerStandard, in namespace: String) async {
+    private func logReplaced(_ found: PeerStandard, by item: PushItem) async {
+        let namespace = item.id
         var previous: String
         switch found {
         case .absent: previous = "it had none"
@@ -106,6 +107,7 @@ struct StandardFilter: Sendable {
                 previous += " with an unknown parent"
             }
         }
-        peer.notice("sending the standard of \(namespace), or its removal, to peer \(peer.address): \(previous)")
+        let action = item.list == .clears ? "clearing" : "setting"
+        peer.notice("\(action) the standard of \(namespace) at peer \(peer.address): \(previous)")
     }
 }
