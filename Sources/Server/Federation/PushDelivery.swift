@@ -24,7 +24,7 @@ struct PushDelivery: Sendable {
     let prerequisites: Prerequisites
     var retriesOnce = false
 
-    /// Repeats each failed request once, because the reads before it may have used up a rate limit.
+    /// Repeats a request once after an error response, because earlier reads may have used up a rate limit.
     var afterReads: PushDelivery {
         var delivery = self
         delivery.retriesOnce = true

@@ -87,13 +87,17 @@ package struct PushItem: Hashable, Sendable {
     /// The sequence part is a truncated FNV-1a hash, so it is the same if the item is sent again. The log index stays
     /// that of the item's write, so that a retry of that write learns if the peer rejected the item.
     func withOwnNumber() -> PushItem {
-        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-        for byte in json { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
         var item = self
-        item.changes[0].number = Change.number(
-            index: Change.index(ofNumber: changes[0].number),
-            sequence: Int64(hash & (1 << UInt64(Change.sequenceBits) - 1)))
+        item.changes[0].number = Self.ownNumber(for: json, inEntryOf: changes[0])
         return item
+    }
+
+    static func ownNumber(for bytes: [UInt8], inEntryOf change: Change) -> Int64 {
+        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
+        for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
+        return Change.number(
+            index: Change.index(ofNumber: change.number), sequence: Int64(hash & (1 << UInt64(Change.sequenceBits) - 1))
+        )
     }
 
     func deadLetters(_ reason: String) -> [DeadLetter] {

@@ -1,15 +1,17 @@
 import JSON
+import LegacySync
 import Service
 import StateMachine
 
 /// Keeps the links and standards that a v0.6.3 node deletes with a row, until the renamed row has them again.
 ///
-/// The node may be their only holder, since it never repeats a failed push. Each is therefore committed as a dead
+/// The node may be their only holder, since it gives up on a failed push. Each is therefore committed as a dead
 /// letter before the deletion, and removed once the node has accepted it. Any leader can finish the rename.
 struct RenameJournal: Sendable {
     private static let unreadable = PushRejection.error(
-        "a read with an error: the rename needs its links and standards")
-    private static let full = PushRejection.error("with more links and standards than can be recorded: not renamed")
+        "no read of the memory's links and standards, so the rename is postponed")
+    private static let full = PushRejection.error(
+        "with more links and standards than can be recorded, so the rename is postponed")
 
     let peer: PeerContext
     let filter: StandardFilter
@@ -40,8 +42,8 @@ struct RenameJournal: Sendable {
             }
             for element in elements {
                 let reason = PushRejection.awaitsRename(json: element.text).storedText
-                var entry = DeadLetter(change: 0, kind: ChangeKind.stored.name, id: item.id, reason: reason)
-                entry.change = PushItem.text(.memories, change, item.id + reason).withOwnNumber().changes[0].number
+                let number = PushItem.ownNumber(for: Array((item.id + reason).utf8), inEntryOf: change)
+                var entry = DeadLetter(change: number, kind: ChangeKind.stored.name, id: item.id, reason: reason)
                 while taken[entry.change, default: entry] != entry { entry.change += 1 }
                 taken[entry.change] = entry
             }
@@ -85,7 +87,7 @@ struct RenameJournal: Sendable {
         of item: PushItem, _ standards: inout [String: [PeerLookup.Standard]]
     ) async throws(PeerLookup.Failure) -> [JSONValue]? {
         guard let memory = item.memory else { return nil }
-        // The deletion then also stands for a removal that the node has missed, which ends its links and standards.
+        // An archiving or deletion that the node has missed would have removed the links and standards too.
         if item.changes.contains(where: { $0.kind == .archived || $0.kind == .deleted }) { return [] }
         let own: (bindings: [StandardBinding], links: Set<[String?]>)
         do throws(PeerFailure) {
@@ -151,9 +153,9 @@ struct RenameJournal: Sendable {
     private func commit<Element>(
         _ elements: [Element], as update: ([Element]) -> RecordProgressCommand.PeerUpdate
     ) async throws(PeerFailure) {
-        for start in stride(from: 0, to: elements.count, by: CommandLimits.batchMax) {
+        let batches = SyncProtocol.batches(of: elements, countMax: CommandLimits.batchMax) { _ in 0 }
+        for batch in batches {
             let now = peer.nowNanoseconds()
-            let batch = Array(elements[start...].prefix(CommandLimits.batchMax))
             let command = RecordProgressCommand(peers: [update(batch)], at: Timestamp.text(nanoseconds: now))
             do throws(ServiceError) {
                 try await peer.service.commit(.recordProgress(command), atNanoseconds: now)
