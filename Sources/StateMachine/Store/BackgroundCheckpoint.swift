@@ -7,6 +7,10 @@ import Synchronization
 ///
 /// At most one thread runs at a time, with its own connection. The deinit joins the thread, so it cannot outlive this
 /// object.
+///
+/// It must start only while the WAL has frames left to copy, and no other checkpoint may run until it has ended. A commit
+/// resets a fully copied WAL. Before SQLite 3.51.3, a checkpoint that starts at that moment marks the new frames as
+/// copied, which loses them: the WAL-reset bug (https://sqlite.org/wal.html#walresetbug).
 final class BackgroundCheckpoint {
     private final class Work: Sendable {
         let generation: Generation
@@ -29,23 +33,15 @@ final class BackgroundCheckpoint {
             result.withLock { $0 = outcome }
         }
 
-        /// Each pass copies the frames that were written during the one before, and so leaves fewer for the apply queue.
+        /// Makes one pass. A second one could start on a fully copied WAL, which risks the WAL-reset bug.
         private static func checkpoint(_ database: Database) throws(StoreError) {
-            var copied: Int32 = 0
-            for _ in 0..<passesMax {
-                let before = copied
-                let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, nil, &copied)
-                // SQLITE_BUSY means that another connection is already running a checkpoint.
-                guard code == SQLITE_OK || code & 0xFF == SQLITE_BUSY else {
-                    throw Database.error(database.handle, doing: "checkpoint \(database.path) in the background")
-                }
-                if copied - before < fewFrames { return }
+            let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, nil, nil)
+            // SQLITE_BUSY means that another connection is already running a checkpoint.
+            guard code == SQLITE_OK || code & 0xFF == SQLITE_BUSY else {
+                throw Database.error(database.handle, doing: "checkpoint \(database.path) in the background")
             }
         }
     }
-
-    private static let passesMax = 3
-    private static let fewFrames: Int32 = 256
 
     private struct Running {
         var work: Work
