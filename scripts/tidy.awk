@@ -65,7 +65,8 @@ FNR == 1 {
     lines = 0; depth = 0; inText = 0; excused = 0; functions = 0; unproven = 0; hashesExcused = 0; pending = 0; previous = ""; inHead = 1
     isTest = file ~ /^Tests\//
     isCore = file ~ /^Sources\/(Raft\/Core|Support\/Randomness)\//
-    isApply = file ~ /^Sources\/StateMachine\/Apply\//
+    # Any file of the module may extend ApplyContext. The two exceptions time work that is not replicated.
+    isApply = file ~ /^Sources\/StateMachine\// && file !~ /\/(VectorIndexingJob|PinnedRead)\.swift$/
     functionLimit = isTest ? 80 : 60
     headSeen = 0
 }
