@@ -49,6 +49,8 @@ final class BackgroundCheckpoint {
         var thread: pthread_t?
     }
 
+    fileprivate static let startedCount = Atomic<UInt64>(0)
+
     private var running: Running?
 
     var isRunning: Bool { running != nil }
@@ -58,6 +60,7 @@ final class BackgroundCheckpoint {
 
     func start(_ generation: Generation) throws(StoreError) {
         precondition(running == nil, "a background checkpoint is already running")
+        Self.startedCount.add(1, ordering: .relaxed)
         let work = Work(generation: generation)
         guard !generation.directory.files.isSingleThreaded else {
             work.run()
@@ -95,4 +98,9 @@ final class BackgroundCheckpoint {
         // the files.
         if let thread = running?.thread { pthread_join(thread, nil) }
     }
+}
+
+extension MemoryStore {
+    /// The number of background checkpoints that this process has started, for metrics.
+    public static var backgroundCheckpointCount: UInt64 { BackgroundCheckpoint.startedCount.load(ordering: .relaxed) }
 }

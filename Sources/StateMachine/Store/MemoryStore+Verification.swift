@@ -124,6 +124,8 @@ extension Database {
         let result = Result(catching: body)
         // SQLite has already rolled back after some errors.
         if sqlite3_get_autocommit(handle) == 0 { try execute("ROLLBACK") }
+        // Pages that were rolled back must not start a background checkpoint, which would have nothing to copy.
+        _ = takePagesWritten()
         return try result.get()
     }
 }

@@ -13,6 +13,7 @@ final class Writer {
     /// Whether the disk was close to the low watermark at the last measurement. Every commit is then measured.
     private(set) var isNearLowMark = false
     let pageBytes: Int64
+    /// What was committed since the last checkpoint. While it is positive, the WAL has frames left to copy.
     private var bytesWritten: Int64 = 0
     private var bytesWrittenAtMeasure: Int64 = 0
     private var workBytesAtBegin = 0
@@ -129,7 +130,7 @@ final class Writer {
         guard problem == nil else { return }
         sqlite3_busy_timeout(database.handle, 0)
         defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
-        let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_TRUNCATE, nil, nil)
+        let code = try runCheckpoint(SQLITE_CHECKPOINT_TRUNCATE)
         // Sync the truncation. Otherwise a power loss could restore the start of the WAL, and with it outdated pages.
         if code == SQLITE_OK { return try database.files.syncFile(database.path + "-wal") }
         guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {
@@ -169,7 +170,7 @@ final class Writer {
         var moved: Int32 = 0
         var code = SQLITE_FULL
         if try hasSpaceForCheckpoint() {
-            code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, &frames, &moved)
+            code = try runCheckpoint(SQLITE_CHECKPOINT_PASSIVE, frames: &frames, moved: &moved)
         }
         guard code == SQLITE_OK || code == SQLITE_FULL else {
             throw Database.error(database.handle, doing: "checkpoint \(database.path)")
@@ -182,6 +183,17 @@ final class Writer {
         bytesWrittenAtMeasure = 0
         bytesWritten = 0
         durableIndex = context.meta.applied.index
+    }
+
+    /// Runs a checkpoint on the write connection, and returns SQLite's result code. Every such checkpoint must go through
+    /// here, which keeps the two conditions of `BackgroundCheckpoint`.
+    private func runCheckpoint(
+        _ mode: Int32, frames: UnsafeMutablePointer<Int32>? = nil, moved: UnsafeMutablePointer<Int32>? = nil
+    ) throws(StoreError) -> Int32 {
+        try background.wait()
+        bytesWrittenAtMeasure = 0
+        bytesWritten = 0
+        return sqlite3_wal_checkpoint_v2(database.handle, "main", mode, frames, moved)
     }
 
     /// Whether the disk has enough space to finish a checkpoint. An incomplete one would only use up space that the WAL
@@ -220,7 +232,7 @@ final class Writer {
             // Use many short attempts, because one long attempt could wait forever on a lock that newer readers have
             // taken over.
             sqlite3_busy_timeout(database.handle, isWaiting ? 5 : 0)
-            code = sqlite3_wal_checkpoint_v2(database.handle, "main", mode, nil, nil)
+            code = try runCheckpoint(mode)
         }
         if code == SQLITE_OK {
             timedOutWaitCount = 0

@@ -63,6 +63,9 @@ enum ClusterMetrics {
                 text.sample(name, labels: [("part", part.rawValue)], bytes[part, default: 0])
             }
         }
+        text.metric(
+            "background_checkpoints_total", .counter, "Checkpoints of SQLite that ran beside apply, since start.",
+            MemoryStore.backgroundCheckpointCount)
         byPart("budget_bytes", "Disk space that each part may use.", storage.budgetBytes)
         byPart("bytes", "Disk space that each part uses.", storage.bytes)
         text.metric(
