@@ -1,3 +1,5 @@
+import CSQLite
+
 /// Runs reads. Each read sees one committed state, which includes every entry acknowledged before the call.
 extension MemoryStore {
     /// Runs `body` on one consistent state. It blocks while all connections are in use or while an open transaction is
@@ -7,7 +9,7 @@ extension MemoryStore {
         until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         if let acknowledged = writerLock.announceRead() { try commitForRead(through: acknowledged) }
-        return try read(with: try pool.borrow(), until: interruption, body)
+        return try read(with: try borrow(), until: interruption, body)
     }
 
     /// Like `read`, for a `body` that only recalls. It commits an open transaction only if the recall depends on it.
@@ -19,7 +21,7 @@ extension MemoryStore {
         guard let reach else { return try read(until: interruption, body) }
         let (acknowledged, needsCommit) = writerLock.announceRecall(within: reach)
         if needsCommit { try commitForRead(through: acknowledged) }
-        if let result = try recall(with: try pool.borrow(), through: acknowledged, until: interruption, body) {
+        if let result = try recall(with: try borrow(), through: acknowledged, until: interruption, body) {
             return result
         }
         return try read(until: interruption, body)
@@ -31,7 +33,7 @@ extension MemoryStore {
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
         let (acknowledged, needsCommit) = writerLock.announceRecall(within: reach)
-        guard !needsCommit, let loan = try pool.borrowIdle() else { return nil }
+        guard !needsCommit, let loan = try borrowIdle() else { return nil }
         return try recall(with: loan, through: acknowledged, until: interruption, body)
     }
 
@@ -52,7 +54,7 @@ extension MemoryStore {
     public func readCommitted<Result>(
         until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
-        try read(with: try pool.borrow(), until: interruption, body)
+        try read(with: try borrow(), until: interruption, body)
     }
 
     /// Runs `body` immediately if that requires neither a commit nor waiting for a connection, and returns nil
@@ -61,7 +63,7 @@ extension MemoryStore {
     public func readIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
-        guard writerLock.announceRead() == nil, let loan = try pool.borrowIdle() else { return nil }
+        guard writerLock.announceRead() == nil, let loan = try borrowIdle() else { return nil }
         return try read(with: loan, until: nil, body)
     }
 
@@ -69,8 +71,14 @@ extension MemoryStore {
     public func readCommittedIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
-        guard let loan = try pool.borrowIdle() else { return nil }
+        guard let loan = try borrowIdle() else { return nil }
         return try read(with: loan, until: nil, body)
+    }
+
+    private func borrow() throws(StoreError) -> ReaderPool.Loan { try pool.borrow(after: writerLock.committedIndex) }
+
+    private func borrowIdle() throws(StoreError) -> ReaderPool.Loan? {
+        try pool.borrowIdle(after: writerLock.committedIndex)
     }
 
     private func read<Result>(
@@ -80,8 +88,14 @@ extension MemoryStore {
         defer { pool.checkIn(loan) }
         let database = loan.reader.database
         try database.statement("BEGIN").run()
-        do {
+        do throws(StoreError) {
             var reader = try StoreReader(database, index: loan.index, published: publishedFleet)
+            guard reader.appliedIndex >= loan.committedIndex else {
+                throw StoreError(
+                    doing: "read \(database.path)",
+                    message: "it is at index \(reader.appliedIndex), although \(loan.committedIndex) was committed",
+                    sqliteCode: SQLITE_CORRUPT)
+            }
             reader.loan = loan
             let result = try reader.run(until: interruption, body)
             if !loan.reader.isPinned { try database.statement("COMMIT").run() }

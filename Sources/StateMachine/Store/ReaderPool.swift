@@ -24,6 +24,8 @@ final class ReaderPool: @unchecked Sendable {
         let reader: Reader
         let index: RecallIndex
         let pins: PinnedReads
+        /// A log index that was committed before the loan, and that its reads must therefore see.
+        let committedIndex: UInt64
     }
 
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
@@ -61,6 +63,13 @@ final class ReaderPool: @unchecked Sendable {
         return currentIndex
     }
 
+    /// Nil once the pool is closed.
+    var currentGeneration: Generation? {
+        pthread_mutex_lock(mutex)
+        defer { pthread_mutex_unlock(mutex) }
+        return generation
+    }
+
     var hasLoans: Bool {
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
@@ -68,21 +77,21 @@ final class ReaderPool: @unchecked Sendable {
     }
 
     /// Blocks until a connection is free.
-    func borrow() throws(StoreError) -> Loan {
+    func borrow(after committedIndex: UInt64) throws(StoreError) -> Loan {
         pthread_mutex_lock(mutex)
         while lent >= connectionsMax && generation != nil { pthread_cond_wait(returned, mutex) }
-        return try lendAndUnlock()
+        return try lendAndUnlock(after: committedIndex)
     }
 
     /// Borrows a connection without blocking. Returns nil if all connections are in use.
-    func borrowIdle() throws(StoreError) -> Loan? {
+    func borrowIdle(after committedIndex: UInt64) throws(StoreError) -> Loan? {
         pthread_mutex_lock(mutex)
-        if lent < connectionsMax && generation != nil { return try lendAndUnlock() }
+        if lent < connectionsMax && generation != nil { return try lendAndUnlock(after: committedIndex) }
         pthread_mutex_unlock(mutex)
         return nil
     }
 
-    private func lendAndUnlock() throws(StoreError) -> Loan {
+    private func lendAndUnlock(after committedIndex: UInt64) throws(StoreError) -> Loan {
         guard let generation else {
             pthread_mutex_unlock(mutex)
             throw StoreError(doing: "read", message: "the store is closed")
@@ -91,12 +100,13 @@ final class ReaderPool: @unchecked Sendable {
         let reader = idle.popLast()
         let index = currentIndex
         pthread_mutex_unlock(mutex)
-        if let reader { return Loan(reader: reader, index: index, pins: pins) }
+        if let reader { return Loan(reader: reader, index: index, pins: pins, committedIndex: committedIndex) }
         do {
             let database = try Database(
                 path: generation.databasePath, files: generation.directory.files, mode: .readOnly,
                 cacheBytes: cacheBytes, keeping: generation)
-            return Loan(reader: Reader(generation: generation, database: database), index: index, pins: pins)
+            let reader = Reader(generation: generation, database: database)
+            return Loan(reader: reader, index: index, pins: pins, committedIndex: committedIndex)
         } catch {
             finishLoan(nil)
             throw error
