@@ -30,6 +30,9 @@ struct file {
     sqlite3_file *below;
 };
 
+/// The page size of every store (`Schema.pageBytes`).
+enum { STORE_PAGE_BYTES = 4096 };
+
 static sqlite3_vfs *below;
 static sqlite3_vfs file_system;
 static const char database_name[] = "/state.db";
@@ -87,6 +90,13 @@ static int check_frame(struct file *file, const void *bytes, int count, sqlite3_
 
 static int read_file(sqlite3_file *slot, void *bytes, int count, sqlite3_int64 offset) {
     struct file *file = (struct file *)slot;
+    // From 3.45 on, SQLite reads only the used part of a long value's last page. A checksum covers a whole page.
+    if (file->sums && count < STORE_PAGE_BYTES && offset > 0 && offset % STORE_PAGE_BYTES == 0) {
+        unsigned char page[STORE_PAGE_BYTES] = {0};
+        int result = read_file(slot, page, sizeof page, offset);
+        memcpy(bytes, page, (size_t)count);
+        return result;
+    }
     int code = flush_frames(file);
     if (code == SQLITE_OK) code = PASS(slot, xRead, bytes, count, offset);
     if (code == SQLITE_OK && file->database) return check_frame(file, bytes, count, offset);
