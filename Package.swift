@@ -27,6 +27,7 @@ let support: [Target] = [
     .systemLibrary(name: "CZlib", path: "Sources/Support/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(
         name: "CPostgres", path: "Sources/Support/CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
+    .target(name: "CAffinity", path: "Sources/Support/CAffinity"),
     .target(name: "CAllocator", path: "Sources/Support/CAllocator"),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
     .target(name: "Version", path: "Sources/Support/Version"),
@@ -143,7 +144,7 @@ let server: [Target] = [
     .target(
         name: "Server",
         dependencies: [
-            "API", "BackupFormat", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
+            "API", "BackupFormat", "CAffinity", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
             "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Retry", "Service",
             "StateMachine",
             "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
@@ -395,7 +396,8 @@ let tests: [Target] = [
     .testTarget(
         name: "ServerTests",
         dependencies: [
-            "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "MnemeHTTPClient",
+            "API", "CAffinity", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON",
+            "MnemeHTTPClient",
             "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Randomness", "Server", "Service", "StateMachine",
             "TestSupport", "Version", logging,
         ]),

@@ -33,8 +33,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [(0.5, 3), (6.5, 7), (96, 16)])
-    func `as many reads run at once as the node has cores, within limits`(cores: Double, count: Int) async throws {
+    @Test(arguments: [(1, 3), (7, 7), (96, 16)])
+    func `as many reads run at once as the node has cores, within limits`(cores: Int, count: Int) async throws {
         #expect(ReadScheduler.threadCount(forCores: cores) == count)
         let scheduler = ReadScheduler(threads: count)
         let arrivals = DispatchGroup()

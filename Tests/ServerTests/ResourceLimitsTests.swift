@@ -1,3 +1,4 @@
+import CAffinity
 import Foundation
 import Service
 import Testing
@@ -54,6 +55,6 @@ import Testing
         ]
         let report = try report(membership: "4:memory:/\n1:cpu:/\n0::/\n", files: files)
         #expect(report.memoryLimitBytes == 4 << 30)
-        #expect(report.cpuLimit == Double(ProcessInfo.processInfo.activeProcessorCount))
+        #expect(report.cpuLimit == Double(mneme_allowed_core_count()))
     }
 }

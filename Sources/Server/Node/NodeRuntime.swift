@@ -18,7 +18,7 @@ import Webhooks
 ///
 /// None of its components may be used after `stop`.
 struct NodeRuntime {
-    static let readThreadCount = ReadScheduler.threadCount(forCores: ResourceLimits().report?.cpuLimit ?? 1)
+    static let readThreadCount = ReadScheduler.threadCount(forCores: ResourceLimits.coreCount)
 
     let configuration: ServeConfiguration
     let directory: DataDirectory

@@ -33,8 +33,8 @@ public final class ReadScheduler: @unchecked Sendable {
     private var eventLoopLoad = ThreadLoad(at: .now)
     private var isStopping = false
 
-    public static func threadCount(forCores cores: Double) -> Int {
-        min(max(Int(cores.rounded(.up)), threadCounts.lowerBound), threadCounts.upperBound)
+    public static func threadCount(forCores cores: Int) -> Int {
+        min(max(cores, threadCounts.lowerBound), threadCounts.upperBound)
     }
 
     /// Starts the threads, which run until `stop` is called.

@@ -18,7 +18,7 @@ struct EmbeddingBacklog: Sendable {
 
     /// The number of texts that one thread embeds per command, which takes a fraction of a second.
     private static let batchSize = 16
-    private static let threadCount = min(4, System.coreCount)
+    private static let threadCount = min(4, ResourceLimits.coreCount)
     /// The number of concurrent requests to the endpoint of an external model.
     private static let requestCount = 2
     private static let pause = Duration.milliseconds(100)

@@ -28,7 +28,7 @@ public struct RerankerChoice: Hashable, Sendable {
     public var options = RerankingService.Options()
 
     public init() {
-        let cores = ProcessInfo.processInfo.activeProcessorCount
+        let cores = ResourceLimits.coreCount
         options.cores = cores
         // Under load, half of the cores stay free for requests.
         options.threads = min(4, max(1, cores / 2))

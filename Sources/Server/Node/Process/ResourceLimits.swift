@@ -1,4 +1,4 @@
-import Foundation
+import CAffinity
 import Logging
 import Service
 
@@ -6,6 +6,9 @@ import Service
 ///
 /// They are read each time, because the limits of a running container can change.
 struct ResourceLimits {
+    /// The cores that the process could use at its start, rounded up. It determines the threads for reads and models.
+    static let coreCount = Int(ResourceLimits().cpuLimit.rounded(.up))
+
     /// The directory that holds `proc` and `sys`. Only tests change it.
     var root = ""
 
@@ -14,14 +17,17 @@ struct ResourceLimits {
         guard let used = bytes("RssAnon:", in: "/proc/self/status"), let total = bytes("MemTotal:", in: "/proc/meminfo")
         else { return nil }
         let memory = groups(of: "memory").flatMap { numbers(in: $0, "memory.max", "memory.limit_in_bytes") }
-        let cores = groups(of: "cpu").compactMap { group -> Double? in
+        return ResourceReport(privateBytes: used, memoryLimitBytes: memory.reduce(total, min), cpuLimit: cpuLimit)
+    }
+
+    /// The least of the groups' quotas and the cores to which the process is bound.
+    private var cpuLimit: Double {
+        let quotas = groups(of: "cpu").compactMap { group -> Double? in
             // Without a limit, the quota is `max` or -1, which leaves only the period.
             let quota = numbers(in: group, "cpu.max", "cpu.cfs_quota_us", "cpu.cfs_period_us")
             return quota.count == 2 ? Double(quota[0]) / Double(quota[1]) : nil
         }
-        return ResourceReport(
-            privateBytes: used, memoryLimitBytes: memory.reduce(total, min),
-            cpuLimit: cores.reduce(Double(ProcessInfo.processInfo.activeProcessorCount), min))
+        return quotas.reduce(Double(mneme_allowed_core_count()), min)
     }
 
     /// Logs a warning whenever the node comes near its memory limit. Runs until the task is cancelled.
