@@ -31,7 +31,8 @@ struct NodeRuntime {
     let resolvers = ResolverPool()
     let leaders = LeaderMonitor()
     let leaseTimer = LeaseTimer()
-    /// Signalled after a commit, a change of leader, members or models, and at least every `FolderWatch.silenceMax`.
+    /// Signalled after a commit, a change of leader, members, models or data files, and at least every
+    /// `FolderWatch.silenceMax`.
     let activity = Activity()
     let httpPort = BoundPort()
     let gossip: GossipDriver
@@ -193,7 +194,8 @@ struct NodeRuntime {
             logger: logger)
         tasks.append(Task { await modelSync.run() })
         tasks.append(Task { [reranking] in await reranking.run(activity, logger: logger) })
-        tasks.append(Task { [models] in await FolderWatch.run(models.folders) { activity.signal() } })
+        let folders = models.folders + [directory.logDisk.path, directory.storePath]
+        tasks.append(Task { await FolderWatch.run(folders) { activity.signal() } })
         let scrub = ScrubJob(
             node: node, service: service, store: store, dataDirectory: configuration.dataDirectory, logger: logger)
         tasks.append(Task { await scrub.run() })

@@ -73,8 +73,9 @@ public final class NodeServer: Sendable {
         }
         for note in try directory.reconcile(configuration, replicated: replicated) { logger.warning("\(note)") }
         // Open the log only now, so that a crash at any point never leaves a log without a bootstrap record.
+        let logDisk = ObservedDisk(directory.logDisk, syncs: directory.logSyncs)
         let started = try NodeRecovery.open(
-            disk: TimedDisk(directory.logDisk, syncs: directory.logSyncs), identity: directory.identity,
+            disk: logDisk, identity: directory.identity,
             logOptions: directory.storage.budget.fit(configuration.logOptions), machine: machine)
         logger.info("recovered: \(started.summary)")
         try configuration.checkAuthentication(store, started, logger: logger)
@@ -84,20 +85,21 @@ public final class NodeServer: Sendable {
             configuration: configuration, directory: directory, store: store, models: models, reranking: reranking,
             replicated: replicated, certificates: tls, logger: logger)
         let node = try runtime.makeNode(started, machine: machine, ending: ending, logger: logger)
+        let files = DataFilesCheck(log: logDisk, storePath: directory.storePath, store: store, ending: ending)
         node.start()
         let raftAddress = try await listen(runtime, node, ending)
         let service = runtime.makeService(node, ending)
         let federation = runtime.makeFederation(service, node, logger: logger)
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
         let api = runtime.makeAPI(service, node, federation, clockSync, listener: httpOptions, logger: logger)
-        let listeners = makeListeners(
-            api, runtime, ending, options: httpOptions, raftAddress: raftAddress, ready: ready)
+        let listeners = makeListeners(api, runtime, files, options: httpOptions, raftAddress: raftAddress, ready: ready)
         var background = runtime.startBackground(service, node, federation, clockSync, api.operations, logger: logger)
         background += await runtime.startFleetJobs(service, node, api.operations, logger: logger)
+        background.append(Task { [activity = runtime.activity] in await files.monitor(activity) })
         if let personal = configuration.personal {
-            let vectorCount: @Sendable () -> Int = { store.vectorCount() }
             let leases = runtime.leaseTimer
-            background.append(Task { await personal.monitor(listeners[0], ending, leases, vectorCount: vectorCount) })
+            background.append(
+                Task { await personal.monitor(listeners[0], ending, files, leases) { store.vectorCount() } })
         }
         defer { for task in background { task.cancel() } }
         let end = try await serve(listeners, node, until: stopSignal ?? TerminationSignal.stream(), ending)
@@ -253,7 +255,7 @@ public final class NodeServer: Sendable {
 
     /// Creates the HTTP listeners. The Unix socket, if any, is the first.
     private func makeListeners(
-        _ api: MemoryAPI, _ runtime: NodeRuntime, _ ending: StopSignal, options: HTTPServerOptions,
+        _ api: MemoryAPI, _ runtime: NodeRuntime, _ files: DataFilesCheck, options: HTTPServerOptions,
         raftAddress: PeerAddress?,
         ready: (@Sendable (Int) -> Void)?
     ) -> [HTTPServer] {
@@ -262,7 +264,7 @@ public final class NodeServer: Sendable {
         options.allowsLargeBody = { api.allowsLargeBody($0) }
         let local = configuration.personal.map { personal in
             [
-                personal.makeServer(options: options, loops: loops, logger: logger, ending: ending) {
+                personal.makeServer(options: options, loops: loops, logger: logger, files: files) {
                     await api.respond(to: $0)
                 }
             ]

@@ -208,6 +208,12 @@ public final class MemoryStore: @unchecked Sendable {
     /// store. Thread-safe.
     public var isUsable: Bool { writerLock.withLock { writer != nil } }
 
+    /// Calls `body` with the path of the current database, which the store does not remove meanwhile. Thread-safe.
+    public func withDatabasePath(_ body: (String) -> Void) {
+        guard let generation = pool.currentGeneration else { return }
+        withExtendedLifetime(generation) { body(generation.databasePath) }
+    }
+
     func openWriter(_ doing: String) throws(StoreError) -> Writer {
         guard let writer else {
             throw failure ?? StoreError(doing: doing, message: "the store is closed, or an earlier failure stopped it")

@@ -35,12 +35,12 @@ public final class PersonalListener: Sendable {
         self.owner = owner
     }
 
-    private var removalReason: String { "the data in \(directory) was removed or replaced" }
+    private var socketInode: ino_t? { DataFilesCheck.status(of: socketName)?.st_ino }
     var isOnlyListener: Bool { stopsWhenIdle }
     var stopsWhenIdle: Bool { idleTime != nil }
 
     func makeServer(
-        options: HTTPServerOptions, loops: any EventLoopGroup, logger: Logger, ending: StopSignal,
+        options: HTTPServerOptions, loops: any EventLoopGroup, logger: Logger, files: DataFilesCheck,
         handler: @escaping HTTPServer.Handler
     ) -> HTTPServer {
         var options = options
@@ -49,22 +49,17 @@ public final class PersonalListener: Sendable {
         options.idleTimeoutSeconds = Self.yearSeconds
         options.headTimeoutSeconds = Self.yearSeconds
         unlink(socketName)
-        let lockPath = directory + "/data/log/lock"
-        let lock = Self.inode(lockPath)
-        // A write to removed files would succeed and be lost. A client that gets no response starts a new node.
-        let requireData: @Sendable () -> Void = { [self] in
-            if Self.inode(lockPath) != lock { ending.exitImmediately(removalReason) }
-        }
         return HTTPServer(
             host: directory + "/" + socketName, port: 0, options: options, eventLoopGroup: loops, logger: logger,
             onBound: { [self] _ in
-                state.withLock { ($0.lastUse, $0.socket) = (.now, Self.inode(socketName)) }
+                state.withLock { ($0.lastUse, $0.socket) = (.now, socketInode) }
                 logger.info("process \(getpid()) is ready at \(directory)/\(socketName)")
             },
             handler: { [self] request in
                 state.withLock { $0.lastUse = .now }
-                requireData()
-                defer { requireData() }
+                // A user may remove a store and use it again at once. A client that gets no response starts a new node.
+                files.requireDirectory()
+                defer { files.requireDirectory() }
                 guard request.path == "/personal" else { return await handler(request) }
                 if request.method == "DELETE" {
                     state.withLock { $0.isAskedToEnd = true }
@@ -79,12 +74,12 @@ public final class PersonalListener: Sendable {
     /// - Parameters:
     ///   - leases: The node keeps running while a lease is held, because a lease ages only on a running node.
     ///   - vectorCount: The node keeps running while this changes, so that the latest memories get embedded.
-    func monitor(_ http: HTTPServer, _ ending: StopSignal, _ leases: LeaseTimer, vectorCount: @Sendable () -> Int) async
-    {
-        let paths = [directory, directory + "/data", directory + "/data/log/lock"]
-        let inodes = [Self.inode(".")] + paths.dropFirst().map(Self.inode)
+    func monitor(
+        _ http: HTTPServer, _ ending: StopSignal, _ files: DataFilesCheck, _ leases: LeaseTimer,
+        vectorCount: @Sendable () -> Int
+    ) async {
         var lastCount = vectorCount()
-        let watch = Task { await FolderWatch.run([directory, directory + "/data/log"]) { self.activity.signal() } }
+        let watch = Task { await FolderWatch.run([directory]) { self.activity.signal() } }
         defer { watch.cancel() }
         let listener = activity.makeListener()
         // Use is sampled, so the node may stop a hundredth of the idle time early or late.
@@ -97,8 +92,8 @@ public final class PersonalListener: Sendable {
             } catch {
                 return
             }
-            // A graceful shutdown writes files by path, and the path may now be another node's directory.
-            if paths.map(Self.inode) != inodes { ending.exitImmediately(removalReason) }
+            // A removed directory has lost its socket too, but must not cause a graceful shutdown.
+            files.requireDirectory()
             if let owner, kill(owner, 0) != 0 {
                 // There is no caller to report a failure to.
                 try? FileManager.default.removeItem(atPath: directory)
@@ -111,14 +106,9 @@ public final class PersonalListener: Sendable {
                 if isUsed || isEmbedding || leases.isTiming || owner != nil { state.lastUse = .now }
                 guard let socket = state.socket else { return false }
                 let isIdle = idleTime.map { state.lastUse + $0 < .now } ?? false
-                return state.isAskedToEnd || isIdle || Self.inode(socketName) != socket
+                return state.isAskedToEnd || isIdle || socketInode != socket
             }
             if isOver { return ending.end(.stopped) }
         }
-    }
-
-    private static func inode(_ path: String) -> ino_t? {
-        var status = stat()
-        return stat(path, &status) == 0 ? status.st_ino : nil
     }
 }

@@ -1,4 +1,5 @@
 import API
+import Glibc
 import Raft
 import Synchronization
 
@@ -11,25 +12,38 @@ final class SyncTimes: Sendable {
     fileprivate func add(_ duration: Duration) { histogram.withLock { $0.add(duration) } }
 }
 
-/// Wraps the log's disk and times each file sync.
+/// Wraps the log's disk, times each file sync, and records which segments the log has.
 ///
-/// No write is faster than a sync, so this is the first metric to check when writes are slow. It is measured here
+/// No write is faster than a sync, so its time is the first metric to check when writes are slow. It is measured here
 /// because the Raft module reads only the clock that it is given.
-final class TimedDisk: Disk {
+final class ObservedDisk: Disk {
     private let disk: any Disk
     private let syncs: SyncTimes
+    private let opened = Mutex<[String: stat]>([:])
 
     init(_ disk: any Disk, syncs: SyncTimes) { (self.disk, self.syncs) = (disk, syncs) }
 
+    /// The log's segments as it opened them, by path. A segment is left out before the log removes it.
+    var segments: [String: stat] { opened.withLock { $0 } }
+
     func open(_ name: String, mode: DiskOpenMode) throws(DiskError) -> any DiskFile {
-        TimedFile(try disk.open(name, mode: mode), syncs: syncs)
+        let file = try disk.open(name, mode: mode)
+        // The log opens only its segments in this mode.
+        if mode == .existing, let status = DataFilesCheck.status(of: "\(path)/\(name)") {
+            opened.withLock { $0["\(path)/\(name)"] = status }
+        }
+        return TimedFile(file, syncs: syncs)
+    }
+
+    func remove(_ name: String) throws(DiskError) {
+        opened.withLock { $0["\(path)/\(name)"] = nil }
+        try disk.remove(name)
     }
 
     var path: String { disk.path }
     func list() throws(DiskError) -> [String] { try disk.list() }
     func exists(_ name: String) throws(DiskError) -> Bool { try disk.exists(name) }
     func rename(_ from: String, to: String) throws(DiskError) { try disk.rename(from, to: to) }
-    func remove(_ name: String) throws(DiskError) { try disk.remove(name) }
     func syncDirectory() throws(DiskError) { try disk.syncDirectory() }
     func freeBytes() throws(DiskError) -> UInt64 { try disk.freeBytes() }
 }
