@@ -98,6 +98,22 @@ import Testing
         }
     }
 
+    @Test func `a large write that has timed out keeps its room until it has left the log`() async throws {
+        try await ProcessFixture.run { fixture in
+            _ = try start(1, "--election-timeout-ms 10000", folder: "log", fixture)
+            try await check("soon mneme store -T first -c text", through: 1, fixture)
+            try setDisk(1, hangs: true, fixture)
+            try await check(
+                """
+                printf '{"title": "a", "content": "b"%300000s}' '' > large
+                says 'outcome unknown' get /api/v1/memories --json @large -H 'X-Max-Wait-Ms: 500'
+                says 'nothing was written' get /api/v1/memories --json @large -H 'X-Max-Wait-Ms: 500'
+                """, through: 1, fixture)
+            try setDisk(1, hangs: false, fixture)
+            try await check(#"says '"id"' get /api/v1/memories --json @large"#, through: 1, fixture)
+        }
+    }
+
     @Test func `a node with a backlog is ready only for a probe that allows it`() async throws {
         try await ProcessFixture.run { fixture in
             _ = try start(1, "--checkpoint-bytes 1 --election-timeout-ms 10000", folder: "store", fixture)

@@ -30,6 +30,7 @@ final class LocalService: MemoryService {
     }
     /// If set, the state of an entry whose rows are not readable yet.
     let publishedFleet = Mutex<FleetState?>(nil)
+    let writeQueue = WriteQueue()
     private let local: LocalStore
     private let identity: UInt64
     private let state = Mutex(State())
@@ -58,6 +59,12 @@ final class LocalService: MemoryService {
     func fleet() -> FleetState? { publishedFleet.withLock { $0 } ?? store.fleet() }
     func sites() -> Sites { store.sites() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
+
+    func admit(
+        _ size: WriteSize, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?
+    ) async throws(ServiceError) -> WriteTurn? {
+        try await writeQueue.enter(bytes: 1, until: deadline)
+    }
 
     func submit(
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int

@@ -61,8 +61,6 @@ public struct CoreStatus: Hashable, Sendable {
     public var ignoredMessages: UInt64
     /// What keeps this node from working, as far as it can tell itself.
     public var stall: Stall?
-    /// How long committed entries wait to be applied on this node.
-    public var applyLagTicks = 0
     /// Whether apply has made no progress at all for `CoreOptions.stallTicks`.
     public var isApplyHung = false
     /// The members that respond to the leader but are not working. `RaftNode` sets it.
@@ -108,7 +106,7 @@ extension RaftCore {
             uncommittedBytes: log.bytes(after: commit, through: log.lastIndex),
             unappliedBytes: log.bytes(after: applied, through: commit),
             bytesInMemory: log.bytesInMemory, readsWaiting: reads.count, writesPending: pendingWrites.count,
-            ignoredMessages: ignoredMessages, stall: ownStall, applyLagTicks: work.backlog.lagTicks,
+            ignoredMessages: ignoredMessages, stall: ownStall,
             isApplyHung: work.apply.waitedTicks >= options.stallTicks)
     }
 }

@@ -277,8 +277,7 @@ final class Applier: @unchecked Sendable {
         }
         applied = last.position
         waiters.applied(entries: taken, outcomes: outcomes)
-        let rawBytes = commands.prefix(taken.count).reduce(0) { $0 + $1.command.count }
-        gauges.recordApplyBatch(entries: taken.count, bytes: rawBytes, nanoseconds: endedNanoseconds - begunNanoseconds)
+        gauges.recordApplyBatch(entries: taken.count)
         callbacks.applied(applied.index)
         for entry in taken { bytesSinceCheckpoint += entry.costBytes }
         if bytesSinceCheckpoint >= options.checkpointBytes { try checkpoint() }

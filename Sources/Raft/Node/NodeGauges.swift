@@ -11,8 +11,6 @@ public final class NodeGauges: Sendable {
         public var storage: DiskSpace?
         public var applyBatches: UInt64 = 0
         public var appliedEntries: UInt64 = 0
-        /// How fast the last large batch was applied, in uncompressed bytes. Zero before the first.
-        public var applyBytesPerSecond = 0
         public var elections: UInt64 = 0
         public var snapshotsSent: UInt64 = 0
         public var snapshotsInstalled: UInt64 = 0
@@ -32,10 +30,8 @@ public final class NodeGauges: Sendable {
             $0.logBytes = logBytes
         }
     }
-    func recordApplyBatch(entries: Int, bytes: Int, nanoseconds: UInt64) {
+    func recordApplyBatch(entries: Int) {
         update {
-            // The time of a small batch is mostly that of its commit.
-            if bytes >= 64 << 10, nanoseconds > 0 { $0.applyBytesPerSecond = bytes * 1_000_000_000 / Int(nanoseconds) }
             $0.applyBatches += 1
             $0.appliedEntries += UInt64(entries)
         }

@@ -4,7 +4,8 @@ import HTTPServer
 import Operations
 
 extension MemoryOperations {
-    /// Answers a request on this node or, in a fleet, on the shard that must serve it.
+    /// Answers a request on this node or, in a fleet, on the shard that must serve it. A larger write waits there for
+    /// its turn.
     ///
     /// A write is never sent twice, even with an idempotency key: the refusal of a second attempt would hide that the
     /// first may have taken effect.
@@ -12,8 +13,15 @@ extension MemoryOperations {
     public func serve(
         _ request: APIRequest, _ caller: Caller, isRead: Bool, here: (Caller) async throws -> APIResponse
     ) async throws -> APIResponse {
-        guard isInFleet else { return try await here(caller) }
-        switch try await route(caller, isRead: isRead, request: { request.forwarded(isRead: isRead) }, here: here) {
+        // Calls between shards are reads, or the steps of a job that sends one at a time.
+        let waits =
+            !isRead && request.body.count >= WriteSize.waitingBytesMin && !request.path.hasPrefix(ShardCalls.pathPrefix)
+        func inTurn(_ caller: Caller) async throws -> APIResponse {
+            guard waits else { return try await here(caller) }
+            return try await withTurn(for: .body(bytes: request.body.count), caller, here)
+        }
+        guard isInFleet else { return try await inTurn(caller) }
+        switch try await route(caller, isRead: isRead, request: { request.forwarded(isRead: isRead) }, here: inTurn) {
         case .here(let response): return response
         case .response(let response): return APIResponse(response, ticket: caller.ticket)
         }

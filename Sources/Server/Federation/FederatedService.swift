@@ -14,16 +14,20 @@ struct FederatedService<Base: MemoryService>: MemoryService {
 
     func isApplyHung() -> Bool { base.isApplyHung() }
 
+    func admit(
+        _ size: WriteSize, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?
+    ) async throws(ServiceError) -> WriteTurn? {
+        try await base.admit(size, until: deadline, for: client)
+    }
+
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
-        try await submit(
-            envelope, timeoutMilliseconds: timeoutMilliseconds, waitMilliseconds: timeoutMilliseconds, client: nil)
+        try await submit(envelope, timeoutMilliseconds: timeoutMilliseconds, in: nil)
     }
 
     func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, in turn: WriteTurn?
     ) async throws(ServiceError) -> Committed {
-        var committed = try await base.submit(
-            envelope, timeoutMilliseconds: timeoutMilliseconds, waitMilliseconds: waitMilliseconds, client: client)
+        var committed = try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds, in: turn)
         if envelope.command.waitsForPeers, committed.outcome.isPushedToPeers, canPushToPeers {
             committed.quorum = await gate.wait(forIndex: await firstIndex(of: envelope, committed))
         }

@@ -32,6 +32,9 @@ public struct Caller: Sendable {
     /// The longest that one step of this request waits for the cluster (`X-Max-Wait-Ms`). Unlike `deadline`, it does
     /// not end a request of many steps while those succeed.
     public var waitMillisecondsMax = Int.max
+    /// Set while a larger write has its turn (`MemoryOperations.withTurn`).
+    var turn: WriteTurn?
+    var deferredAdmission: DeferredAdmission?
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var tracedIndexes: TracedIndexes?
     public var routing = RequestRouting()

@@ -228,14 +228,10 @@ public final class MemoryOperations: Sendable {
     }
 
     private func propose(_ envelope: CommandEnvelope, _ caller: Caller) async throws(OperationError) -> Committed {
-        // Clients of earlier releases may not retry, so a large write waits long for its turn before it is refused.
-        // A shard that forwards a request gives up sooner.
-        let waitMax = (caller.isForwarded ? 2 : 6) * options.writeTimeoutMilliseconds
-        let wait = caller.milliseconds(atMost: min(waitMax, caller.waitMillisecondsMax))
-        let timeout = min(wait, options.writeTimeoutMilliseconds)
-        do {
-            return try await service.submit(
-                envelope, timeoutMilliseconds: timeout, waitMilliseconds: wait, client: caller.client)
+        do throws(ServiceError) {
+            let turn = try await caller.deferredAdmission?.takeTurn(from: service) ?? caller.turn
+            defer { turn?.end() }
+            return try await service.submit(envelope, timeoutMilliseconds: stepMilliseconds(caller), in: turn)
         } catch {
             throw failure(error, during: "write")
         }

@@ -155,10 +155,15 @@ public protocol MemoryService: Sendable {
     /// Proposes a command, waits until this node has applied it, and returns its outcome. Returns within
     /// `timeoutMilliseconds`.
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed
-    /// The same for a caller that waits up to `waitMilliseconds` in all, which a large write may need for its turn.
+    /// The same for a command of a write that `admit` gave this turn.
     func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, in turn: WriteTurn?
     ) async throws(ServiceError) -> Committed
+    /// Waits until a larger write may start. The node's own jobs do not wait, because each sends one command at a time.
+    /// - Returns: The turn, which the caller must end, or nil if this service limits no writes.
+    func admit(
+        _ size: WriteSize, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?
+    ) async throws(ServiceError) -> WriteTurn?
     /// Returns whether apply hangs. A read may then block, so optional ones are to be skipped.
     func isApplyHung() -> Bool
     /// Returns the highest feature level that every member supports. Commands up to this level can be submitted.
@@ -216,9 +221,15 @@ extension MemoryService {
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
 
     public func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, in turn: WriteTurn?
     ) async throws(ServiceError) -> Committed {
         try await submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
+    }
+
+    public func admit(
+        _ size: WriteSize, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?
+    ) async throws(ServiceError) -> WriteTurn? {
+        nil
     }
 
     /// Reads something that status or metrics can do without. They must respond even if the database does not.

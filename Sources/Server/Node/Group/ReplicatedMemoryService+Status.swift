@@ -57,7 +57,7 @@ extension ReplicatedMemoryService {
         status.webhookAttempts = context.webhooks.current
         status.storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
         status.resources = ResourceLimits().report
-        status.queuedWrites = admission.waitingCount
+        status.queuedWrites = mediumWrites.waitingCount + largeWrites.waitingCount
         status.droppedTouches = touches.droppedCount
         status.transport = await context.certificates.report(context.transport, core.configuration)
         status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())

@@ -19,7 +19,8 @@ final class ReplicatedMemoryService: MemoryService {
     let touches: TouchQueue
     let context: NodeContext
     let reserve: SpaceReserve
-    let admission: WriteAdmission
+    let mediumWrites = WriteQueue()
+    let largeWrites = WriteQueue()
     private let stateAge = StateAge()
     private let lastRecallPeriod = Atomic<UInt64>(0)
     /// The applied index at the first recall of `lastRecallPeriod`.
@@ -31,7 +32,7 @@ final class ReplicatedMemoryService: MemoryService {
     /// The delay before retrying a request that was refused because no leader was known.
     private static let retryNanoseconds: UInt64 = 20_000_000
     /// How long a request waits for an election before it fails with status 503.
-    private static let leaderWaitNanoseconds: UInt64 = 3_000_000_000
+    static let leaderWaitNanoseconds: UInt64 = 3_000_000_000
     /// How long a stale read with an age limit waits for a quorum. It is short because the caller asked for low
     /// latency.
     private static let staleWaitNanoseconds: UInt64 = 1_000_000_000
@@ -44,22 +45,21 @@ final class ReplicatedMemoryService: MemoryService {
         self.readers = readers
         self.context = context
         self.reserve = SpaceReserve(budget: context.storage.budget, store: store, gauges: node.gauges)
-        self.admission = WriteAdmission(node: node, tickMilliseconds: context.tickMilliseconds)
         self.touches = TouchQueue(clock: context.clock, logger: context.logger) { [node] command, done in
             node.propose(command, timeoutNanoseconds: 2_000_000_000, done)
         }
     }
 
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
-        try await submit(
-            envelope, timeoutMilliseconds: timeoutMilliseconds, waitMilliseconds: timeoutMilliseconds, client: nil)
+        try await submit(envelope, timeoutMilliseconds: timeoutMilliseconds, in: nil)
     }
 
     func submit(
-        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, waitMilliseconds: Int, client: (any WaitingClient)?
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int, in turn: WriteTurn?
     ) async throws(ServiceError) -> Committed {
         try requireMembership()
-        let end = ContinuousClock.now + .milliseconds(waitMilliseconds)
+        if turn != nil, let stallError { throw stallError }
+        let end = ContinuousClock.now + .milliseconds(timeoutMilliseconds)
         let level =
             envelope.options == nil && envelope.leases.isEmpty ? envelope.command.featureLevel : envelope.featureLevel
         try await waitForLevel(level, until: deadline(timeoutMilliseconds))
@@ -75,18 +75,15 @@ final class ReplicatedMemoryService: MemoryService {
         // Members of earlier feature levels cannot read a command above the ordinary limit.
         let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
         guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
-        // A write that entered the log with little time left would end with an unknown outcome.
-        let turnEnd = end - .milliseconds(timeoutMilliseconds / 2)
-        return try await admission.admit(envelope.command, bytes: command.count, until: turnEnd, for: client) {
-            () async throws(ServiceError) in
-            let cost = try reserve.admit(envelope, commandBytes: command.count)
-            defer { reserve.release(cost) }
-            let left = Int(((end - .now) / .milliseconds(1)).rounded(.up))
-            return try await commit(command, timeoutMilliseconds: min(timeoutMilliseconds, max(0, left)))
-        }
+        let cost = try reserve.admit(envelope, commandBytes: command.count)
+        defer { reserve.release(cost) }
+        let left = Int(((end - .now) / .milliseconds(1)).rounded(.up))
+        return try await commit(command, timeoutMilliseconds: max(0, left), in: turn)
     }
 
-    private func commit(_ command: [UInt8], timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
+    private func commit(
+        _ command: [UInt8], timeoutMilliseconds: Int, in turn: WriteTurn?
+    ) async throws(ServiceError) -> Committed {
         // A second more for each MiB lets a large write cross a slow link. A retry would have to cross it again.
         let extraSeconds = command.count > NodeOptions.ordinaryCommandBytesMax ? command.count >> 20 : 0
         let deadline = deadline(timeoutMilliseconds) + UInt64(extraSeconds) * 1_000_000_000
@@ -98,10 +95,11 @@ final class ReplicatedMemoryService: MemoryService {
             let result = await propose(command, timeoutNanoseconds: remaining)
             switch result {
             case .applied(let index, let outcome):
+                turn?.end(appliedAt: .now)
                 return Committed(outcome: try decode(outcome), index: index.rawValue)
             case .unknown:
+                if let turn { keepRoom(of: turn) }
                 let health = health
-                if health.state == .unavailable { admission.refuseWaiting(.unavailable(reason: health.summary)) }
                 let cause = health.stalled.isEmpty ? "" : ": \(health.summary)"
                 throw .outcomeUnknown(
                     reason: "the write was not confirmed as committed within \(timeoutMilliseconds) ms\(cause)")
@@ -124,10 +122,7 @@ final class ReplicatedMemoryService: MemoryService {
             case .refused(.noLeader), .refused(.notLeader), .refused(.transferring):
                 // A cancelled task does not sleep, so further retries would busy-loop.
                 guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
-                    let error = ServiceError.unavailable(reason: noLeaderReason())
-                    // A caller that gave up early proves nothing for the others.
-                    if giveUp < deadline, !Task.isCancelled { admission.refuseWaiting(error) }
-                    throw error
+                    throw .unavailable(reason: noLeaderReason())
                 }
                 await pause()
             }

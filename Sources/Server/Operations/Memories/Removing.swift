@@ -21,7 +21,7 @@ extension MemoryOperations {
         var number = 0
         while true {
             do throws(OperationError) {
-                let step = try await submit(command, caller.forStep(number), at: now, commandOptions: commandOptions)
+                let step = try await submitStep(command, caller.forStep(number), at: now, commandOptions)
                 if case .counted(let count) = step.outcome { return step.with(RemovalReport(count: total + count)) }
                 if case .matched(let count, let ids) = step.outcome {
                     let isPurge = if case .purge = command { true } else { false }
@@ -38,6 +38,25 @@ extension MemoryOperations {
                 throw error.after(removing: total)
             }
         }
+    }
+
+    /// Each step of a forget or a purge waits for a turn of its own, and takes its time from there.
+    private func submitStep(
+        _ command: Command, _ caller: Caller, at start: Moment, _ commandOptions: CommandOptions
+    ) async throws(OperationError) -> Committed {
+        if case .collect = command {
+            return try await submit(command, caller, at: start, commandOptions: commandOptions)
+        }
+        try caller.authorize(.write)
+        let admitted = try await admit(.removal, caller)
+        defer { admitted.turn?.end() }
+        let now = now()
+        var command = command
+        if case .forget(var forget) = command {
+            forget.at = now.text
+            command = .forget(forget)
+        }
+        return try await submit(command, admitted, at: now, commandOptions: commandOptions)
     }
 
     func archiveInSteps(
