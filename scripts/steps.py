@@ -48,6 +48,7 @@ OLDEST_SWIFT = Requirement(
     f'{CHROOT.probe} && [ "$(uname -m)" = x86_64 ] && ! {PLATFORMS}/arm64 --withdrawn')
 HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
+PREVIOUS_RELEASE = "33e81ee9"
 MUTANTS = ("build", "build-mutants")
 
 
@@ -74,9 +75,9 @@ STEPS = [
 
     # Under the fault `overload`, five nodes need all cores to meet their deadlines.
     campaign("chaos", "--seconds 10", Load.EXCLUSIVE),
-    # Three nodes get the largest bulk stores.
+    # Three nodes get the largest writes.
     Step(
-        "overload", f"{HARNESS} run --faults overload --workload counter --nodes 3 --seconds 10",
+        "overload", f"{HARNESS} run --faults overload,narrow-load --workload counter --nodes 3 --seconds 10",
         Load.EXCLUSIVE),
     # `chaos` runs some of the same cases, in the default directory.
     campaign("cases", "--results .build/jepsen-cases"),
@@ -99,6 +100,10 @@ STEPS = [
     campaign("membership"),
     campaign("freshness", "--rounds 200"),
     campaign("upgrade", load=Load.EXCLUSIVE, requires=HISTORY),
+    Step(
+        "upgrade-previous", make("upgrade", PREVIOUS_RELEASE) + f" && {HARNESS} run --workload memories --nodes 3 "
+        f'--rate 40 --faults kill,partition --other-mneme "$(scripts/build-commit {PREVIOUS_RELEASE})"',
+        Load.EXCLUSIVE, requires=HISTORY),
     Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, requires=HISTORY),
 
     campaign("mcp-clients"),

@@ -49,7 +49,8 @@ enum FillerWrites {
         }
     }
 
-    private static func text(_ bytes: Int, _ rng: inout SplitMix64) -> String {
+    /// Returns random text that LZ4 cannot compress.
+    static func text(_ bytes: Int, _ rng: inout SplitMix64) -> String {
         // Only the characters "0" to "O" are used, which need no escaping in JSON.
         var letters: [UInt8] = []
         letters.reserveCapacity(bytes + 8)

@@ -68,7 +68,7 @@ public enum Nemeses {
     private static let randomized: [any Nemesis] = [
         KillNemesis(), StopNemesis(), PauseNemesis(), PartitionNemesis(), FlakyLinkNemesis(), LateCutNemesis(),
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
-        CrowdedDiskNemesis(),
+        CrowdedDiskNemesis(), ThreadPauseNemesis(), RemovedFilesNemesis(),
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
         StoreKillNemesis(), LegacyPeerFaultNemesis.errors, LegacyPeerFaultNemesis.rejections, ShardCutNemesis(),
     ]
@@ -84,7 +84,7 @@ public enum Nemeses {
     /// Nemeses that make nodes slow for long, and end none. A run with one of them has a `ServiceMonitor`.
     static let lasting: [any Nemesis] = [
         SlowDisksNemesis(.slow), SlowDisksNemesis(.hungMinority), SlowDisksNemesis(.hungMajority), NarrowLinkNemesis(),
-        OverloadNemesis(),
+        OverloadNemesis(), NarrowLoadNemesis(),
     ]
 
     /// Returns whether the fault uses the preload libraries. `install-cut` also works without them, but then does not
@@ -99,7 +99,7 @@ public enum Nemeses {
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
         "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
-        "narrow-link",
+        "narrow-link", "narrow-load",
     ]
 
     /// The faults that make no assumption about the number of Raft groups.

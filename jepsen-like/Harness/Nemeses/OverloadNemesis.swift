@@ -15,13 +15,6 @@ struct OverloadNemesis: Nemesis {
     /// five nodes on two slow cores, stores of 1,000 would outlast the read's timeout ("Large writes" in limits.md).
     private static func bulkSize(nodeCount: Int) -> Int { nodeCount <= 3 ? 1_000 : 400 }
 
-    /// The results of one kind of small request.
-    private struct Tally {
-        var sent = 0
-        var failed = 0
-        var longest = Duration.zero
-    }
-
     func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) }
 
     func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
@@ -44,11 +37,10 @@ struct OverloadNemesis: Nemesis {
         _ requests: [ClientRequest], into namespace: String, beside renewal: ClientRequest, on endpoints: [Endpoint]
     ) async -> JSONValue {
         let read = ClientRequest(method: "GET", target: "/api/v1/memories?namespace=none&limit=1")
-        let probe = ClientRequest(method: "GET", target: "/readyz?allow_busy=true")
         let watchers = [
-            ("small reads", 1, Task { await repeating(read, on: endpoints) }),
-            ("readiness probes", 0, Task { await repeating(probe, on: endpoints) }),
-            ("lease renewals", 0, Task { await repeating(renewal, on: [endpoints[0]]) }),
+            SmallRequests("small reads", read, on: endpoints, failedPercentMax: 1),
+            SmallRequests.readinessProbes(on: endpoints),
+            SmallRequests("lease renewals", renewal, on: [endpoints[0]]),
         ]
         let began = ContinuousClock.now
         let stores = requests.enumerated().map { number, request in
@@ -58,14 +50,7 @@ struct OverloadNemesis: Nemesis {
         for store in stores { created += await store.value?["created"]?.integerValue ?? 0 }
         var evidence = JSONObject([("import_ms", .integer((ContinuousClock.now - began).milliseconds))])
         var failures: [String] = []
-        for (name, percentMax, watcher) in watchers {
-            watcher.cancel()
-            let tally = await watcher.value
-            evidence[name] = .string("\(tally.sent), of up to \(tally.longest.milliseconds) ms")
-            if 100 * tally.failed > percentMax * tally.sent {
-                failures.append("\(tally.failed) of \(tally.sent) \(name) failed")
-            }
-        }
+        for watcher in watchers { await watcher.finish(evidence: &evidence, failures: &failures) }
         let listed = await NodeConnection(endpoints[0]).json(ClientRequest(method: "GET", target: "/api/v1/namespaces"))
         let row = listed?["namespaces"]?.arrayValue?.first { $0["namespace"]?.stringValue == namespace }
         let stored = row?["count"]?.integerValue ?? 0
@@ -74,23 +59,6 @@ struct OverloadNemesis: Nemesis {
         }
         evidence["failures"] = .array(failures.map(JSONValue.string))
         return .object(evidence)
-    }
-
-    /// Sends the request to each node ten times a second, without waiting for responses, until the task is cancelled.
-    private static func repeating(_ request: ClientRequest, on endpoints: [Endpoint]) async -> Tally {
-        var attempts: [Task<Duration?, Never>] = []
-        repeat {
-            attempts += endpoints.map { endpoint in
-                Task { [began = ContinuousClock.now] in
-                    await NodeConnection(endpoint).json(request).map { _ in .now - began }
-                }
-            }
-        } while await pause(.milliseconds(100))
-        var tally = Tally(sent: attempts.count)
-        for attempt in attempts {
-            if let time = await attempt.value { tally.longest = max(tally.longest, time) } else { tally.failed += 1 }
-        }
-        return tally
     }
 
     private static func bulkStore(_ namespace: String, client: Int, size: Int, _ rng: inout SplitMix64) -> ClientRequest

@@ -116,10 +116,11 @@ public final class NodeProcess: Sendable {
     public func resume() -> Bool { signal(SIGCONT, paused: false) }
 
     /// The process state letter from /proc, such as `T` for stopped, or nil if there is no process.
-    public var systemState: Character? {
-        guard let processID, let text = FileManager.default.contents(atPath: "/proc/\(processID)/stat") else {
-            return nil
-        }
+    public var systemState: Character? { processID.flatMap(Self.systemState(of:)) }
+
+    /// The same for any process or thread.
+    static func systemState(of id: pid_t) -> Character? {
+        guard let text = FileManager.default.contents(atPath: "/proc/\(id)/stat") else { return nil }
         // The command name in parentheses can contain any character, including spaces.
         return String(decoding: text, as: UTF8.self).split(separator: ")").last?.dropFirst().first
     }

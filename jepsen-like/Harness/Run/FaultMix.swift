@@ -5,12 +5,14 @@
 public struct FaultMix: Sendable {
     public var name: String
     public var faults: [String]
+    /// Whether its runs have `RunOptions.usesDefaultSettings`.
+    public var usesDefaultSettings = false
 
     /// The variant of this mix for small disks. It adds `install`, so that followers need snapshots, and replaces
     /// `disk-full`, which allows a node to exit, with `crowded-disk`, which does not.
     public var onSmallDisks: FaultMix {
-        // These two would outgrow the disks, or take minutes to send what the disks were filled with.
-        let fitting = faults.filter { $0 != "overload" && $0 != "narrow-link" }
+        // These would outgrow the disks, or take minutes to send what the disks were filled with.
+        let fitting = faults.filter { !["overload", "narrow-link", "narrow-load", "removed-files"].contains($0) }
         return FaultMix(
             name: name, faults: fitting.map { $0 == "disk-full" ? CrowdedDiskNemesis.kind : $0 } + ["install"])
     }
@@ -28,6 +30,7 @@ public struct FaultMix: Sendable {
         FaultMix(name: "decay", faults: ["corruption", "clock", "kill"]),
         FaultMix(name: "slow", faults: ["slow-disks", "narrow-link"]),
         FaultMix(name: "hung", faults: ["hung-minority", "hung-majority"]),
-        FaultMix(name: "overload", faults: ["overload"]),
+        FaultMix(name: "overload", faults: ["overload", "narrow-load"]),
+        FaultMix(name: "defaults", faults: ["pause-thread", "removed-files", "kill"], usesDefaultSettings: true),
     ]
 }

@@ -104,6 +104,7 @@ public struct Run: Sendable {
         mneme.seed = options.seed
         mneme.modelDirectory = options.modelDirectory
         mneme.usesTLS = options.usesTLS
+        if options.usesDefaultSettings { mneme.serveArguments = [] }
         // The other stores of a mesh and the store proxy use plain HTTP.
         if options.usesTLS, mesh != nil { mneme.serveArguments += ["--allow-plain", "clients"] }
         mneme.namespaces = namespaces
@@ -149,12 +150,14 @@ public struct Run: Sendable {
         defer { following.cancel() }
         async let working: [Worker] = ClientPool(bed: bed, workload: workload, options: options).work()
         async let probing: Void = ServiceMonitor(bed: bed, faults: options.faults)?.run() ?? ()
+        async let checkpoints = options.usesDefaultSettings ? [CheckpointLoad(bed: bed).run()] : []
         await pause(.seconds(1))
         let injecting = await attempt { () async throws(HarnessError) in
             try await schedule.run(for: .seconds(options.seconds), proofTime: options.proofTime)
         }
         bed.stopClients()
         await probing
+        let checkpointResults = await checkpoints
         var workers = await working
         log("healing the cluster and running the final reads")
         var recovery = CheckResult("recovery")
@@ -179,7 +182,7 @@ public struct Run: Sendable {
         await bed.stopReceivers()
         let ends = await checkCleanShutdown(database.nodes + (mesh?.single.nodes ?? []))
         return try await check(
-            workload, bed, schedule, [recovery, monitor.check(), ends] + last)
+            workload, bed, schedule, [recovery, monitor.check(), ends] + last + checkpointResults)
     }
 
     private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {

@@ -52,6 +52,8 @@ public struct RunOptions: Sendable {
     public var clientMutant = false
     /// Whether the nodes support failpoints. Setting `mutant` implies this.
     public var isTestBuild = false
+    /// Whether the nodes run without the small limits that cause early snapshots, and under a `CheckpointLoad`.
+    public var usesDefaultSettings = false
     /// Additional flags for every node.
     public var serveArguments: [String] = []
     /// A deliberate bug in the harness itself, to verify that it is detected.
@@ -81,6 +83,7 @@ public struct RunOptions: Sendable {
         arguments += ["--clients", "\(clients)"]
         if let otherExecutable { arguments += ["--other-mneme", otherExecutable] }
         if database != .mneme { arguments += ["--database", database.rawValue] }
+        if usesDefaultSettings { arguments.append("--default-settings") }
         if usesTLS { arguments.append("--tls") }
         if usesNamespaces { arguments.append("--namespaces") }
         if let smallDisksDataMebibytes { arguments += ["--small-disks", "\(smallDisksDataMebibytes)"] }
@@ -108,6 +111,7 @@ public struct RunOptions: Sendable {
 
     func validationError() -> String? {
         if usesTLS, database != .mneme { return "--tls is for Mneme only" }
+        if usesDefaultSettings, database != .mneme { return "--default-settings is for Mneme only" }
         if !(1...9).contains(nodes) { return "--nodes must be 1 to 9 (got \(nodes))" }
         if !(1...86_400).contains(seconds) { return "--seconds must be 1 to 86400 (got \(seconds))" }
         if !(1...100_000).contains(rate) { return "--rate must be 1 to 100000 operations per second (got \(rate))" }

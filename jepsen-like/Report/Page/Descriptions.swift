@@ -51,6 +51,9 @@ struct FaultDescription {
         "hung-minority": FaultDescription("a disk hung", "No sync completed on a minority of the nodes."),
         "hung-majority": FaultDescription("most disks hung", "No sync completed on a majority of the nodes."),
         "narrow-link": FaultDescription("a link was narrow", "A follower got a snapshot at 3 Mbit/s."),
+        "narrow-load": FaultDescription("links were overloaded", "Large writes arrived at once on links of 5 Mbit/s."),
+        "pause-thread": FaultDescription("threads were paused", "Single threads stopped for up to 100 ms at a time."),
+        "removed-files": FaultDescription("files were removed", "A running node lost its log, its store or both."),
         "overload": FaultDescription("an import ran", "Many clients stored 32,000 memories at once."),
         "disk-stall": FaultDescription("a disk was slow", "Disk syncs on a node stalled for up to a few seconds."),
         "sync-error": FaultDescription(
@@ -137,6 +140,7 @@ enum CheckerDescription {
         case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every response."
         case "wire": "Messages between nodes never contradict each other."
         case "processes": "No node crashes by itself."
+        case "checkpoints": "Nodes with default settings ran background checkpoints during the faults."
         case "orderly-end": "A node that is asked to stop exits cleanly."
         case "faults": "The requested faults took effect, so the other results are meaningful."
         case "statistics": "Enough operations succeeded for the other results to be meaningful."

@@ -10,8 +10,8 @@ struct ChaosCommand: AsyncParsableCommand {
         abstract: "Run a ten-minute overall test, with a different workload and faults in each run.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Duration of the fault phase in each of the sixteen runs, in seconds.")
-    var seconds = 20
+    @Option(help: "Duration of the fault phase in each of the seventeen runs, in seconds.")
+    var seconds = 16
 
     func run() async throws {
         let mixes = Dictionary(uniqueKeysWithValues: FaultMix.all.map { ($0.name, $0) })
@@ -20,6 +20,7 @@ struct ChaosCommand: AsyncParsableCommand {
             ("set", "copies"), ("counter", "late"), ("webhooks", "processes"), ("governance", "decay"),
             ("watch", "members"), ("leases", "network"), ("history", "disks"), ("erasure", "processes"),
             ("records", "network"), ("register", "slow"), ("set", "hung"), ("counter", "overload"),
+            ("memories", "defaults"),
         ]
         let cells = pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(

@@ -57,6 +57,7 @@ struct CampaignRunner {
             workload: cell.workload, faults: mix.faults, seed: seed,
             name: "\(cell.workload)-\(cell.mix.name)-\(seed)")
         options.seconds = seconds
+        options.usesDefaultSettings = mix.usesDefaultSettings
         var row = Campaign.Row(
             cell: cell, seed: seed, started: ISO8601DateFormatter().string(from: Date()),
             directory: options.directory)

@@ -16,6 +16,8 @@ struct RunCommand: AsyncParsableCommand {
     var seconds = 30
     @Option(help: "Database to test: mneme or etcd.")
     var database = "mneme"
+    @Flag(help: "Start the nodes without tuning flags, and write enough for background checkpoints.")
+    var defaultSettings = false
     @Flag(help: "etcd only: use serializable reads, which may be stale.")
     var serializableReads = false
     @Option(help: ArgumentHelp("Deliberate bug to enable in a test build, by mutant id.", visibility: .hidden))
@@ -36,6 +38,7 @@ struct RunCommand: AsyncParsableCommand {
         var options = try common.runOptions(
             workload: workload, faults: kinds, seed: seed, name: "\(database)-\(workload)-\(seed)")
         options.seconds = seconds
+        options.usesDefaultSettings = defaultSettings
         options.database = system
         options.readsAreSerializable = serializableReads
         options.mutant = mutant
