@@ -2,6 +2,10 @@
 #pragma once
 #include <sqlite3.h>
 
+#if SQLITE_VERSION_NUMBER < 3037002
+#error "Mneme needs SQLite 3.37.2 or later: in earlier versions, rolling back a savepoint can corrupt the database"
+#endif
+
 static inline sqlite3_destructor_type mneme_sqlite_transient(void) { return SQLITE_TRANSIENT; }
 static inline sqlite3_destructor_type mneme_sqlite_static(void) { return SQLITE_STATIC; }
 

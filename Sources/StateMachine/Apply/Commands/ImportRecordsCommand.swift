@@ -33,7 +33,7 @@ public struct ImportRecordsCommand: CommandDefinition {
         var report = MergeReport()
         var writer = try RecordWriter(context)
         var refusal: Outcome?
-        if hasVectors { try context.database.statement("SAVEPOINT records").run() }
+        if hasVectors { try context.database.beginSavepoint() }
         for (position, record) in records.enumerated() {
             let key = try key(for: record, writer)
             let row = try writer.row(record.space, key)
@@ -45,8 +45,7 @@ public struct ImportRecordsCommand: CommandDefinition {
             guard refusal == nil else { break }
             _ = try writer.put(record.space, key, record.content, over: row, withTimesOf: record)
         }
-        if refusal != nil { try context.database.statement("ROLLBACK TO records").run() }
-        if hasVectors { try context.database.statement("RELEASE records").run() }
+        if hasVectors { try context.database.endSavepoint(rollsBack: refusal != nil) }
         if let refusal { return refusal }
         try writer.finish()
         return .merged(report)

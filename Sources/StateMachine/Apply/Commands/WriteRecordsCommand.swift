@@ -32,14 +32,11 @@ public struct WriteRecordsCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         // A savepoint makes FTS5 flush its pending terms, so it is opened only if a refusal can follow a change.
         let needsSavepoint = hasRanges || steps.dropFirst().contains(where: \.canRefuse)
-        if needsSavepoint { try context.database.statement("SAVEPOINT steps").run() }
+        if needsSavepoint { try context.database.beginSavepoint() }
         var run = StepRunner(writer: try RecordWriter(context))
         var refusal: Outcome?
         for step in steps where refusal == nil { refusal = try run.run(step) }
-        if needsSavepoint {
-            if refusal != nil { try context.database.statement("ROLLBACK TO steps").run() }
-            try context.database.statement("RELEASE steps").run()
-        }
+        if needsSavepoint { try context.database.endSavepoint(rollsBack: refusal != nil) }
         if let refusal { return refusal }
         try run.writer.finish()
         return .recordsWritten(run.results)
