@@ -17,7 +17,7 @@ struct PersonalCommand: ParsableCommand {
 
     /// This build's generation. A build replaces a running node of a lower generation. A release that does not raise
     /// `FeatureLevel.max` must increment the number that is added here.
-    static let generation = Int(FeatureLevel.max) * 1_000 + 1
+    static let generation = Int(FeatureLevel.max) * 1_000 + 2
     static let node = PersonalNode(
         .standard(ProcessInfo.processInfo.environment),
         build: .init(generation: generation, executable: SystemText.ownExecutable()))
