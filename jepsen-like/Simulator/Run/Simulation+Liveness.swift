@@ -26,8 +26,9 @@ extension Simulation {
             core = needed
             clientNodes = core
         }
-        guard waitForLeader(in: core) else {
-            return reportStuck("no leader in the core \(core) after ten election timeouts", core)
+        guard waitFor(electionAllowanceNanoseconds, { coreLeader(core) != nil }) else {
+            return reportStuck(
+                "no leader in the core \(core) after \(electionAllowanceNanoseconds / 1_000_000) ms", core)
         }
         if plan.hasWorkload {
             guard
@@ -46,12 +47,14 @@ extension Simulation {
         checkQuiescence(core)
     }
 
-    /// Waits ten election timeouts. After terms without a winner, each of them is up to eight times as long.
-    private func waitForLeader(in core: [NodeID]) -> Bool {
-        let wait = 10 * plan.electionTimeoutNanoseconds
-        if waitFor(wait + 2_000_000_000, { coreLeader(core) != nil }) { return true }
-        let hasBackedOff = core.compactMap(cluster.summary).contains { $0.term > $0.last.term.next }
-        return hasBackedOff && waitFor(7 * wait) { coreLeader(core) != nil }
+    /// The time in which a healed core must elect a leader. It depends only on the plan, so that a bug that makes
+    /// elections fail cannot extend it.
+    ///
+    /// After faults, one election can take ten timeouts, and three are allowed. Candidates split the vote if they start
+    /// within its injected delay, a tick and a disk write, so a longer delay allows more.
+    private var electionAllowanceNanoseconds: UInt64 {
+        let voteDelay = plan.cluster.node.tickNanoseconds + plan.cluster.diskNanosecondsMax
+        return 30 * plan.electionTimeoutNanoseconds + 300 * voteDelay
     }
 
     private func waitFor(_ nanoseconds: UInt64, _ holds: () -> Bool) -> Bool {
