@@ -140,7 +140,7 @@ enum CheckerDescription {
         case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every response."
         case "wire": "Messages between nodes never contradict each other."
         case "processes": "No node crashes by itself."
-        case "checkpoints": "Nodes with default settings ran background checkpoints during the faults."
+        case "checkpoints": "Nodes with default settings ran background checkpoints."
         case "orderly-end": "A node that is asked to stop exits cleanly."
         case "faults": "The requested faults took effect, so the other results are meaningful."
         case "statistics": "Enough operations succeeded for the other results to be meaningful."
