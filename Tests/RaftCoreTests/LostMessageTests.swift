@@ -17,6 +17,19 @@ import Testing
         cluster.expectNoProblems()
     }
 
+    @Test func `entries are not taken for lost in the time that a link of 1 Mbit per second needs for them`() {
+        var options = CoreOptions(heartbeatTicks: 5, electionTimeoutTicks: 50)
+        options.checkQuorum = false
+        var node = CoreDriver(options: options)
+        node.lead()
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(1)))), term: 1)
+        node.propose(1, bytes: 750_000)
+        node.tick(600)
+        #expect(node.core.peers[0].state == .replicate)
+        node.tick(600)
+        #expect(node.core.peers[0].state == .probe)
+    }
+
     @Test func `bug 39: the next heartbeat makes up for a lost final acknowledgement`() {
         var cluster = TestCluster(nodes: 3)
         cluster.elect(0)

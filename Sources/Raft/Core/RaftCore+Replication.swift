@@ -4,8 +4,9 @@
 /// docs/internals/bug-catalogue.md). The leader must never commit an entry of another term by counting replicas (bug
 /// 10), or count non-voters (bug 15).
 extension RaftCore {
-    /// What a slow link carries in an election timeout. Sending entries again that are still under way would delay them.
-    private static let slowLinkBytes = 256 << 10
+    /// What a slow link carries in an election timeout: 0.5 Mbit/s by default. On a slower one, entries are sent again
+    /// while they are still under way, and the copies fill the link. Heartbeats find a lost append much sooner.
+    private static let slowLinkBytes = 32 << 10
     /// The most that a probe carries, because it is repeated at every heartbeat until it is answered.
     private static let probeBytesMax = 64 << 10
 
