@@ -60,25 +60,68 @@ public struct OperationError: Error, Sendable, CustomStringConvertible, Codable 
         case refused(Refusal, detail: String)
     }
 
-    public var cause: Cause?
-    public var reason: Reason
+    /// Shards exchange these as JSON.
+    private struct Fields: Sendable, Codable {
+        var cause: Cause?
+        var reason: Reason
+        var stamp: StateStamp?
+        var ownerSeconds: Int?
+        var leaseWait: LeaseWait?
+        var possibleRetry: PossibleRetry?
+    }
+
+    /// Keeps the error as small as a pointer. Every `try` with a typed error reserves room for it, and has code that
+    /// copies it.
+    private indirect enum Box { case fields(Fields) }
+
+    private var box: Box
+    private var fields: Fields {
+        get {
+            switch box {
+            case .fields(let fields): fields
+            }
+        }
+        set { box = .fields(newValue) }
+    }
+
+    public var cause: Cause? {
+        get { fields.cause }
+        set { fields.cause = newValue }
+    }
+    public var reason: Reason {
+        get { fields.reason }
+        set { fields.reason = newValue }
+    }
     /// The store state in which the error arose, or nil if the store was not accessed.
-    public var stamp: StateStamp?
+    public var stamp: StateStamp? {
+        get { fields.stamp }
+        set { fields.stamp = newValue }
+    }
     /// For `.elsewhere`: how much longer than for an ordinary request the other shard may take.
-    var ownerSeconds: Int?
+    var ownerSeconds: Int? {
+        get { fields.ownerSeconds }
+        set { fields.ownerSeconds = newValue }
+    }
     /// For `.elsewhere` and `.moving`: the wait that the next attempt continues.
-    var leaseWait: LeaseWait?
+    var leaseWait: LeaseWait? {
+        get { fields.leaseWait }
+        set { fields.leaseWait = newValue }
+    }
     /// Set if a write with an idempotency key was refused because it spans shards.
-    var possibleRetry: PossibleRetry?
+    var possibleRetry: PossibleRetry? {
+        get { fields.possibleRetry }
+        set { fields.possibleRetry = newValue }
+    }
 
     /// The text for logs. Interfaces build their responses from `reason` instead.
     public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }
 
     init(_ reason: Reason, cause: Cause? = nil, at stamp: StateStamp? = nil) {
-        self.cause = cause
-        self.reason = reason
-        self.stamp = stamp
+        box = .fields(Fields(cause: cause, reason: reason, stamp: stamp))
     }
+
+    public init(from decoder: any Decoder) throws { box = .fields(try Fields(from: decoder)) }
+    public func encode(to encoder: any Encoder) throws { try fields.encode(to: encoder) }
 
     public static let unauthenticatedMessage = "missing or invalid API key"
 
