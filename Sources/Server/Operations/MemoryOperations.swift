@@ -87,9 +87,19 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, needs access: Access = .read, isBrief: Bool = false, isSmall: Bool = false,
         _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value
     ) async throws(OperationError) -> Stamped<Value> {
+        let result = try await queryUntyped(name, caller, needs: access, isBrief: isBrief, isSmall: isSmall) {
+            (reader, now) throws(StoreError) in Untyped(try body(reader, now))
+        }
+        return result.with(result.value.typed())
+    }
+
+    private func queryUntyped(
+        _ name: String, _ caller: Caller, needs access: Access, isBrief: Bool, isSmall: Bool,
+        _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Untyped
+    ) async throws(OperationError) -> Stamped<Untyped> {
         try caller.authorize(access)
         let (stamp, now) = (try await barrier(caller.consistency, caller), now())
-        return try await read(name, caller, after: stamp, isBrief: isBrief, isSmall: isSmall) {
+        return try await readUntyped(name, caller, after: stamp, isBrief: isBrief, isSmall: isSmall, reach: nil) {
             (reader) throws(StoreError) in
             try body(reader, now)
         }
@@ -116,6 +126,16 @@ public final class MemoryOperations: Sendable {
         isSmall: Bool = false, reach: RecallReach? = nil,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
+        let result = try await readUntyped(
+            name, caller, after: barrier, isBrief: isBrief, isSmall: isSmall, reach: reach
+        ) { (reader) throws(StoreError) in Untyped(try body(reader)) }
+        return result.with(result.value.typed())
+    }
+
+    private func readUntyped(
+        _ name: String, _ caller: Caller, after barrier: StateStamp?, isBrief: Bool, isSmall: Bool, reach: RecallReach?,
+        _ body: @escaping Read<Untyped>
+    ) async throws(OperationError) -> Stamped<Untyped> {
         try requireListed()
         let viewingNamespace = caller.asAgent
         let namespaces = caller.readableNamespaces
@@ -123,7 +143,7 @@ public final class MemoryOperations: Sendable {
         let cluster = watchedCluster
         try check(viewingNamespace.flatMap(Validation.namespace), of: "as_agent")
         let epoch = caller.routing.expectedEpoch
-        let stamping: Read<Stamped<Value>?> = { (reader) throws(StoreError) in
+        let stamping: Read<Stamped<Untyped>?> = { (reader) throws(StoreError) in
             guard epoch == nil || epoch == reader.fleet?.epoch else { return nil }
             // An epoch is published before its rows are readable, so a snapshot can be older than the routing.
             if let routed = caller.routing.routedEpoch, reader.fleet?.epoch ?? routed < routed { return nil }
@@ -135,7 +155,7 @@ public final class MemoryOperations: Sendable {
             let confined = reader.viewed(from: viewingNamespace).restricted(to: namespaces, agentID: agentID)
             return Stamped(value: try body(confined), stamp: stamp)
         }
-        let result: Stamped<Value>?
+        let result: Stamped<Untyped>?
         do throws(ServiceError) {
             // A read with a viewing namespace is never brief, because it may skip any number of hidden rows.
             if isBrief, viewingNamespace == nil, let brief = try service.readIfIdle(stamping) {

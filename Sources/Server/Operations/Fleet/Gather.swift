@@ -6,12 +6,6 @@
 import Retry
 import Synchronization
 
-/// One shard's reply to a gathered read.
-struct ShardPart<Reply: Sendable>: Sendable {
-    var shard: String
-    var reply: Reply
-}
-
 /// Collects the shards that the reads of one request had to leave out.
 public final class MissingShards: Sendable {
     private let shards = Mutex(Set<String>())
@@ -23,7 +17,6 @@ public final class MissingShards: Sendable {
 }
 
 extension MemoryOperations {
-    private static let partsAtOnceMax = 16
     /// Clients give an attempt 10 s, and must learn before then which shard is silent.
     private static let partMillisecondsMax = 8_000
     /// The wait for a shard outside `requiredReach`. It covers an election, or the embedding of recent writes.
@@ -69,9 +62,7 @@ extension MemoryOperations {
     func gather<Call: ShardCall>(
         within reach: ShardReach, _ caller: Caller, call: (String) -> Call?
     ) async throws(OperationError) -> [ShardPart<Call.Reply>] {
-        try await gather(caller) { (map) -> [String: Call] in
-            caller.owners(within: reach, in: map).reduce(into: [:]) { $0[$1] = call($1) }
-        }
+        try await gatherUntyped(within: reach, caller, call: call).map { $0.typed() }
     }
 
     /// Makes the calls that `plan` returns for each shard, and starts again if a shard has another epoch than the map.
@@ -80,6 +71,20 @@ extension MemoryOperations {
     func gather<Call: ShardCall>(
         _ caller: Caller, plan: (FleetMap) throws(OperationError) -> [String: Call]
     ) async throws(OperationError) -> [ShardPart<Call.Reply>] {
+        try await gatherUntyped(caller) { (map) throws(OperationError) in try plan(map) }.map { $0.typed() }
+    }
+
+    private func gatherUntyped(
+        within reach: ShardReach, _ caller: Caller, call: (String) -> (any ShardCall)?
+    ) async throws(OperationError) -> [ShardPart<Untyped>] {
+        try await gatherUntyped(caller) { map in
+            caller.owners(within: reach, in: map).reduce(into: [:]) { $0[$1] = call($1) }
+        }
+    }
+
+    private func gatherUntyped(
+        _ caller: Caller, plan: (FleetMap) throws(OperationError) -> [String: any ShardCall]
+    ) async throws(OperationError) -> [ShardPart<Untyped>] {
         try caller.authorize(.read)
         let wait = caller.milliseconds(atMost: min(options.readTimeoutMilliseconds, caller.waitMillisecondsMax))
         let deadline = ContinuousClock.now + .milliseconds(wait)
@@ -87,14 +92,14 @@ extension MemoryOperations {
         var isFirstRound = true
         while true {
             guard let map = fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
-            var parts: [ShardPart<Call.Reply>] = []
+            var parts: [ShardPart<Untyped>] = []
             var missing: [(shard: String, reason: String)] = []
             var isMoving = false
             let required = caller.requiredShards(in: map)
             // Asking a shard that the answer already lacks would double the wait.
             let absent = caller.routing.missingShards?.names.filter { caller.canDoWithout($0, required) } ?? []
             let calls = try plan(map).filter { !absent.contains($0.key) }
-            let replies = await ask(each: calls, as: { Self.caller(caller, ofPartOn: $0, map, required) })
+            let replies = await askUntyped(each: calls, as: { Self.caller(caller, ofPartOn: $0, map, required) })
             for part in replies {
                 switch part.reply {
                 case .success(let reply): parts.append(ShardPart(shard: part.shard, reply: reply))
@@ -134,41 +139,6 @@ extension MemoryOperations {
             ? optionalPartMillisecondsMax : partMillisecondsMax
         asking.waitMillisecondsMax = min(caller.waitMillisecondsMax, limit)
         return asking
-    }
-
-    /// Makes a call on each of several shards, a bounded number at once.
-    /// - Parameter isEnough: Is given each result as it arrives. If it returns true, the other calls are cancelled.
-    /// - Returns: The results, ordered by shard.
-    func ask<Call: ShardCall>(
-        each calls: [String: Call], as caller: @Sendable (String) -> Caller,
-        until isEnough: (ShardPart<Result<Call.Reply, OperationError>>) -> Bool = { _ in false }
-    ) async -> [ShardPart<Result<Call.Reply, OperationError>>] {
-        let requests = calls.sorted { $0.key < $1.key }.map { (shard: $0.key, call: $0.value, caller: caller($0.key)) }
-        // The result is a struct, because an optimized build of Swift 6.3 crashed on a tuple.
-        return await withTaskGroup(of: ShardPart<Result<Call.Reply, OperationError>>.self) { group in
-            var parts: [ShardPart<Result<Call.Reply, OperationError>>] = []
-            var started = 0
-            while true {
-                while started < min(requests.count, parts.count + Self.partsAtOnceMax) {
-                    let request = requests[started]
-                    group.addTask { await self.part(of: request.shard, request.call, as: request.caller) }
-                    started += 1
-                }
-                guard let part = await group.next() else { break }
-                parts.append(part)
-                if isEnough(part) { break }
-            }
-            group.cancelAll()
-            return parts.sorted { $0.shard < $1.shard }
-        }
-    }
-
-    func part<Call: ShardCall>(
-        of shard: String, _ call: Call, as caller: Caller
-    ) async -> ShardPart<Result<Call.Reply, OperationError>> {
-        do { return ShardPart(shard: shard, reply: .success(try await ask(shard, call, as: caller))) } catch {
-            return ShardPart(shard: shard, reply: .failure(error))
-        }
     }
 
     /// Combines the values of the parts. The stamp has this shard's index, the greatest age, and every position.

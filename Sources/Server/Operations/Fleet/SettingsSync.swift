@@ -237,9 +237,8 @@ extension MemoryOperations {
         each shards: [String], within milliseconds: Int, _ call: (Int) -> Call
     ) async -> [String: Call.Reply] {
         let deadline = ContinuousClock.now + .milliseconds(milliseconds)
-        // The result is a struct, because an optimized build crashed on a tuple.
-        return await withTaskGroup(of: ShardPart<Result<Call.Reply, OperationError>>.self) { group in
-            var parts: [ShardPart<Result<Call.Reply, OperationError>>] = []
+        return await withTaskGroup(of: ShardResult<Call.Reply>.self) { group in
+            var parts: [ShardResult<Call.Reply>] = []
             for (offset, shard) in shards.enumerated() {
                 if offset >= Self.concurrentCallsMax, let part = await group.next() { parts.append(part) }
                 let left = Int((deadline - .now) / .milliseconds(1))

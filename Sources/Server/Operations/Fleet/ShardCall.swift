@@ -112,12 +112,19 @@ extension MemoryOperations {
         guard addresses != nil || shard != service.fleet()?.shardName else {
             return try await call.run(on: self, as: caller)
         }
+        let response = try await send(call: call, to: shard, at: addresses, as: caller)
+        return try reply(to: call, in: response, from: "shard '\(shard)'")
+    }
+
+    private func send(
+        call: any ShardCall, to shard: String, at addresses: [String]?, as caller: Caller
+    ) async throws(OperationError) -> ShardResponse {
         var request = try request(for: call)
         request.isPrompt = call.timeoutMilliseconds == nil
         if request.isPrompt { request.timeoutMilliseconds = stepMilliseconds(caller) + 500 }
         let response = try await send(request, to: shard, at: addresses, as: caller)
         if response.status == 401 { throw OperationError(.notAdmitted) }
-        return try reply(to: call, in: response, from: "shard '\(shard)'")
+        return response
     }
 
     /// Runs a call on the node of this fleet that has an address, whichever shard it belongs to.
