@@ -167,7 +167,7 @@ public struct MemoryAPI: Sendable {
                 let request = try Self.applyingBodyLimit(of: route, to: request)
                 let caller = try authorize(authenticated, for: request, route)
                 func handle(_ caller: Caller) async throws -> APIResponse {
-                    try await route.handler(RouteCall(request, parameter: parameter, caller, operations, counters))
+                    try await route.respond(to: RouteCall(request, parameter: parameter, caller, operations, counters))
                 }
                 // MCP routes each message of a batch by itself.
                 response =
@@ -255,6 +255,8 @@ final class RouteCall: Sendable {
         self.counters = counters
         query = QueryParameters(request.rawQuery)
     }
+
+    func made(by caller: Caller) -> RouteCall { RouteCall(request, parameter: parameter, caller, operations, counters) }
 
     func body() throws(APIFailure) -> BodyFields { try BodyFields(JSONBody.json(request)) }
 }

@@ -21,33 +21,27 @@ extension RouteCall {
     }
 
     /// Reads the option from the query, or from the body of a route of v0.6.3, whose fields are in either.
-    fileprivate func partialOption() throws(APIFailure) -> Bool? {
+    private func partialOption() throws(APIFailure) -> Bool? {
         if let value = try query.bool(Self.partialField) { return value }
         guard request.path.hasPrefix("/api/v1/"), request.body.contains(#""partial""#.utf8) else { return nil }
         return try body().optionalBool(Self.partialField)
     }
-}
 
-extension Route {
-    /// Wraps the handler of a read, and adds `missing_shards` to its answer if that lacks any.
-    static func reportingMissingShards(_ handler: @escaping Handler) -> Handler {
-        { call in
-            guard call.operations.isInFleet else { return try await handler(call) }
-            var caller = call.caller
-            caller.allowMissingShards(partial: try call.partialOption())
-            var response = try await handler(
-                RouteCall(call.request, parameter: call.parameter, caller, call.operations, call.counters))
-            guard let missing = caller.routing.missingShards?.names, !missing.isEmpty else { return response }
-            // A gathered answer is an object with at least one member. It is not parsed, because a record's value must
-            // keep its bytes.
-            let member = Array(#""missing_shards":\#(JSONValue.strings(missing).text),"#.utf8)
-            guard response.body.first == UInt8(ascii: "{") else {
-                throw APIFailure.error(503, "these shards did not answer: \(missing.joined(separator: ", "))")
-            }
-            response.body.insert(contentsOf: member, at: 1)
-            // A watch from the position of a partial answer would lack the other shards too.
-            response.headers["x-mneme-position"] = nil
-            return response
+    /// Calls the handler of a read, and adds `missing_shards` to its answer if that lacks any.
+    func reportingMissingShards(_ handler: Route.Handler) async throws -> APIResponse {
+        var caller = caller
+        caller.allowMissingShards(partial: try partialOption())
+        var response = try await handler(made(by: caller))
+        guard let missing = caller.routing.missingShards?.names, !missing.isEmpty else { return response }
+        // A gathered answer is an object with at least one member. It is not parsed, because a record's value must keep
+        // its bytes.
+        let member = Array(#""missing_shards":\#(JSONValue.strings(missing).text),"#.utf8)
+        guard response.body.first == UInt8(ascii: "{") else {
+            throw APIFailure.error(503, "these shards did not answer: \(missing.joined(separator: ", "))")
         }
+        response.body.insert(contentsOf: member, at: 1)
+        // A watch from the position of a partial answer would lack the other shards too.
+        response.headers["x-mneme-position"] = nil
+        return response
     }
 }

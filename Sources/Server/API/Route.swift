@@ -27,7 +27,7 @@ struct Route: Sendable {
     var pattern: String
     var access: Access
     var optionHeaders: OptionHeaders
-    var handler: Handler
+    private let handler: Handler
     /// Builds the description on demand, so that a node builds no schemas unless it serves the OpenAPI document.
     let describe: @Sendable () -> RouteDescription
     private(set) var acceptsLargeBodies = false
@@ -53,17 +53,17 @@ struct Route: Sendable {
         self.method = method
         self.pattern = pattern
         self.access = access
-        let handler = access == .read ? Self.reportingMissingShards(handler) : handler
-        // Apply the `as_agent` query parameter here for all routes, so that no handler can forget it.
-        self.handler = { call in
-            guard let namespace = try call.query.text("as_agent") else { return try await handler(call) }
-            let caller = call.caller.viewing(from: namespace)
-            return try await handler(
-                RouteCall(call.request, parameter: call.parameter, caller, call.operations, call.counters))
-        }
+        self.handler = handler
         self.optionHeaders =
             optionHeaders
             ?? (access == .read ? .consistency : access.isDisjoint(with: [.write, .approve]) ? .ignored : .idempotency)
+    }
+
+    /// Calls the handler. It applies `as_agent` and `partial` for all routes, so that no handler can forget them.
+    func respond(to call: RouteCall) async throws -> APIResponse {
+        let call = try call.query.text("as_agent").map { call.made(by: call.caller.viewing(from: $0)) } ?? call
+        guard access == .read, call.operations.isInFleet else { return try await handler(call) }
+        return try await call.reportingMissingShards(handler)
     }
 
     /// Returns the route with a body limit of `APIRequest.largeBodyBytesMax`.
