@@ -23,8 +23,9 @@ extension MCPCommand {
         @Option(help: "The client that sends the event.") var client: AgentClient
         @Option(help: "Configuration file whose entry names the store. (default: the client's file for this user)")
         var file: String?
-        @Option(help: "Seconds after which the hook gives up.") var timeout = 2.0
+        @Option(help: "Seconds after which the hook gives up.") var timeout = Hook.defaultTimeout
 
+        private static let defaultTimeout = 2.0
         /// Tells the user that a conversation starts without memories. It is set while such a start waits for the store.
         private static let reportFailure = Mutex<(@Sendable (String) -> Void)?>(nil)
 
@@ -175,5 +176,19 @@ extension MCPCommand {
                 try start(["--retry", "--", other.transcript], output: log.retryPath)
             }
         }
+    }
+}
+
+extension MCPCommand.Hook {
+    /// Reads the arguments that `HookSet` installs, because ArgumentParser would delay each prompt. Returns nil for any
+    /// others.
+    init?(installedArguments words: [String]) {
+        guard words.count == 6, words.starts(with: ["mcp", "hook", "--client"]), words[4] == "--file",
+            words[5].hasPrefix("/"), let client = AgentClient(argument: words[3])
+        else { return nil }
+        self.init()
+        self.client = client
+        file = words[5]
+        timeout = Self.defaultTimeout
     }
 }

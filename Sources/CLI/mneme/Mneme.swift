@@ -85,12 +85,15 @@ struct Mneme: AsyncParsableCommand {
     }
 
     private static func run(_ arguments: [String]) async throws {
+        if !isCalledAsAIMemory, let hook = MCPCommand.Hook(installedArguments: arguments) { return await hook.run() }
         var words = arguments
         if LegacyDispatch.handles(words) {
             guard let helpRequest = try await LegacyDispatch.run(words) else { return }
             words = helpRequest
         }
         guard !words.isEmpty else { ProcessLifecycle.end(ExitStatus.usage, saying: helpMessage()) }
+        // ArgumentParser would inspect every command first.
+        if words == ["--version"] { return print(configuration.version) }
         var command = try CommandRoute(words).parse()
         if var asynchronous = command as? any AsyncParsableCommand {
             try await asynchronous.run()
