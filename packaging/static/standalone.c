@@ -31,3 +31,9 @@ const char *__wrap_X509_get_default_cert_file(void) {
 }
 
 const char *__wrap_X509_get_default_cert_dir(void) { return "/etc/ssl/certs"; }
+
+// The startup code of a static executable registers all unwind records, and the first pthread_exit then sorts them, which
+// takes 100 ms in every command. Without the registration, the unwinder uses the linker's sorted table, .eh_frame_hdr.
+void __wrap___register_frame_info(const void *records, void *object) {}
+
+void *__wrap___deregister_frame_info(const void *records) { return NULL; }
