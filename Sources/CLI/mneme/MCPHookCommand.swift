@@ -182,13 +182,14 @@ extension MCPCommand {
 extension MCPCommand.Hook {
     /// Reads the arguments that `HookSet` installs, because ArgumentParser would delay each prompt. Returns nil for any
     /// others.
-    init?(installedArguments words: [String]) {
+    static func installed(as words: [String]) -> Self? {
         guard words.count == 6, words.starts(with: ["mcp", "hook", "--client"]), words[4] == "--file",
             words[5].hasPrefix("/"), let client = AgentClient(argument: words[3])
         else { return nil }
-        self.init()
-        self.client = client
-        file = words[5]
-        timeout = Self.defaultTimeout
+        var hook = Self()
+        hook.client = client
+        hook.file = words[5]
+        hook.timeout = defaultTimeout
+        return hook
     }
 }

@@ -85,7 +85,7 @@ struct Mneme: AsyncParsableCommand {
     }
 
     private static func run(_ arguments: [String]) async throws {
-        if !isCalledAsAIMemory, let hook = MCPCommand.Hook(installedArguments: arguments) { return await hook.run() }
+        if !isCalledAsAIMemory, let hook = MCPCommand.Hook.installed(as: arguments) { return await hook.run() }
         var words = arguments
         if LegacyDispatch.handles(words) {
             guard let helpRequest = try await LegacyDispatch.run(words) else { return }

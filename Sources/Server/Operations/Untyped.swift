@@ -15,7 +15,7 @@ struct Untyped: Sendable {
 
     /// - Precondition: `Value` is the type that was put in.
     func typed<Value: Sendable>() -> Value {
-        guard let box = box as? Box<Value> else { preconditionFailure("a value is taken out as the type put in") }
+        guard let box = box as? Box<Value> else { preconditionFailure("the value has another type") }
         return box.value
     }
 }

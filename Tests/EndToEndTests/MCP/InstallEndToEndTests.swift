@@ -91,6 +91,7 @@ import Testing
                 mneme mcp install --client claude --hooks --capture
                 says 'is up to date' mneme mcp install --client claude
                 line=$(grep -o -m 1 '"command": "[^"]*' .claude/settings.json | cut -d '"' -f 4)
+                echo '{}' | sh -c "${line% ||*}"
                 line="${line% ||*} --timeout 60"
                 hook() { echo "{\"hook_event_name\":\"$1\",\"cwd\":\"$HOME/$2\"$3}" | sh -c "$line"; }
                 says 'additionalContext.*6543' hook SessionStart shop
