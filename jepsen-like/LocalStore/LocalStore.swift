@@ -12,7 +12,7 @@ public final class LocalStore: MemoryService {
     public let directory: String
     private let identity: UInt64
     private let touchClock: (@Sendable () -> Int64)?
-    private let index = Mutex<UInt64>(0)
+    private let index: Mutex<UInt64>
     /// The error from a command that the API accepted but the store failed on. Any such error is a bug.
     private let failure = Mutex<String?>(nil)
 
@@ -27,9 +27,9 @@ public final class LocalStore: MemoryService {
         self.touchClock = touchClock
         directory =
             FileManager.default.temporaryDirectory.appendingPathComponent("mneme-store-\(UUID().uuidString)").path
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        try EmptyStore(featureLevel: featureLevel, options: options).write(to: directory + "/store")
         store = try MemoryStore.open(directory: directory + "/store", options: options)
-        if featureLevel > 0 { try raise(to: featureLevel) }
+        index = Mutex(store.applied().index)
     }
 
     deinit {

@@ -94,6 +94,8 @@ def working_tree() -> Recorder:
     extract("tar -c Package.swift CHANGELOG.md Sources Tests bench clients docs jepsen-like packaging", tree)
     sources = tree / "Sources/StateMachine"
     shutil.copy(HERE / "Probe.swift", sources)
+    # A copied store would lack the first entry of its log.
+    replace(tree / "jepsen-like/LocalStore/EmptyStore.swift", "$0[self] = files", "$0[self] = nil")
     replace(
         sources / "Schema/SchemaStep.swift", "SchemaStep) -> Bool { schemaVersion >= step.rawValue }",
         "SchemaStep, file: String = #fileID, line: Int = #line) -> Bool { "
