@@ -21,6 +21,11 @@ import Testing
         return (call.header("Idempotency-Key"), body)
     }
 
+    /// For tests in which something must happen before the second attempt, however slow the machine is.
+    private func delaySecondAttempt(_ index: Int, _ options: inout LegacyNodeOptions) {
+        options.retryPause = .seconds(60)
+    }
+
     @Test func `each kind of change is pushed in its own list with an idempotency key`() async throws {
         try await withPeers(2) { peers in
             let (a, b) = (peers[0], peers[1])
@@ -168,7 +173,7 @@ import Testing
     }
 
     @Test func `peers that never respond are reported as unreachable`() async throws {
-        try await withPeers(3, quorum: 3, timeout: .milliseconds(150)) { peers in
+        try await withPeers(3, quorum: 3, timeout: .milliseconds(150), delaySecondAttempt) { peers in
             for peer in peers[1...] { peer.inject(PeerFault(.hang)) }
             let reply = try await peers[0].call("POST", "/api/v1/memories", ["title": "T", "content": "text"])
             #expect(reply.json == ["error": "quorum_not_met", "got": 1, "needed": 3, "reason": "unreachable"])
@@ -199,9 +204,9 @@ import Testing
             peers[2].inject(PeerFault(.error, times: 1))
             try await peers[0].remember("T")
             try await eventually("the second attempt arrives after the answer") { peers[2].memories.count == 1 }
-
+        }
+        try await withPeers(3, delaySecondAttempt) { peers in
             peers[2].inject(PeerFault(.error, times: 1))
-            peers[2].clearReceived()
             try await peers[0].remember("U")
             try await eventually("the first attempt arrives") { !peers[2].receivedPushes.isEmpty }
             await peers[0].stop()

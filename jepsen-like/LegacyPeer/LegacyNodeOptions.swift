@@ -11,6 +11,8 @@ public struct LegacyNodeOptions: Sendable {
     /// The base URLs of the peers. The order matters, because catch-up progress is stored by list position.
     public var quorumPeers: [String] = []
     public var quorumTimeout: Duration = .seconds(2)
+    /// The delay between the two attempts to deliver a change.
+    var retryPause: Duration = .milliseconds(250)
     /// The time between catch-up passes; zero disables the loop.
     public var catchupInterval: Duration = .seconds(30)
     /// The delay before the first catch-up pass.

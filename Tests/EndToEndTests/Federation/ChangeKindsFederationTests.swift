@@ -10,7 +10,6 @@ import Testing
     private func withPeer(_ body: (MemoryClient, LegacyNode) async throws -> Void) async throws {
         var options = Mesh.Options()
         options.peers = 1
-        options.timeoutMilliseconds = 5_000
         try await Mesh.run(options) { mesh in
             // A new peer first receives a full copy of the store. Writes made during the copy would arrive twice.
             try await eventually("the first copy is over") {

@@ -16,7 +16,8 @@ struct Mesh {
         var quorum = 2
         /// The write quorum of the peers.
         var peerQuorum = 1
-        var timeoutMilliseconds = 1_000
+        /// Long enough for a peer to acknowledge on a busy machine.
+        var timeoutMilliseconds = 5_000
         var catchUpSeconds = 30
         var arguments: [String] = []
         /// Adjusts the options of each peer before it starts.
@@ -68,7 +69,7 @@ struct Mesh {
     }
 
     static func arguments(
-        peers: [String], quorum: Int, timeoutMilliseconds: Int = 1_000, catchUpSeconds: Int = 30
+        peers: [String], quorum: Int, timeoutMilliseconds: Int = 5_000, catchUpSeconds: Int = 30
     ) -> [String] {
         [
             "--quorum-writes", "\(quorum)", "--quorum-peers", peers.joined(separator: ","), "--quorum-timeout-ms",

@@ -147,7 +147,6 @@ import Testing
     }
 
     @Test func `a thousand mixed changes reach a peer after its outage without any further write`() async throws {
-        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
         options.quorum = 1

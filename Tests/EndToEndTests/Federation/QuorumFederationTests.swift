@@ -129,7 +129,6 @@ import Testing
     @Test func `a deletion that misses the quorum reaches the failed peer later`() async throws {
         var options = Mesh.Options()
         options.quorum = 3
-        options.timeoutMilliseconds = 5_000
         try await Mesh.run(options) { mesh in
             let id = try await mesh.client.remember("M")
             mesh.peers[0].inject(PeerFault(.error))
@@ -194,9 +193,9 @@ import Testing
     }
 
     @Test func `a peer that responds after the deadline still receives every write`() async throws {
-        try await Self.withPeer { client, peer in
+        try await Self.withPeer(timeoutMilliseconds: Self.deadlineMilliseconds) { client, peer in
             let id = try await client.remember("deleted")
-            peer.inject(PeerFault(.slowAnswer(.milliseconds(1_400))))
+            peer.inject(PeerFault(.slowAnswer(.milliseconds(Self.deadlineMilliseconds + 1_000))))
             // The deletion is pushed alone, and the memory is pushed only after the peer has responded to it.
             #expect(try await client.callAPI("DELETE", "/memories/\(id)").status == 503)
             #expect(try await client.callAPI("POST", "/memories", ["title": "last", "content": "c"]).status == 503)

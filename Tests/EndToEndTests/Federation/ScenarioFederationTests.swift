@@ -66,7 +66,6 @@ import Testing
         var options = Mesh.Options()
         // A v0.6.3 peer tries to push a change at most twice. Catch-up pulls any change that it failed to push.
         options.quorum = 3
-        options.timeoutMilliseconds = 5_000
         options.catchUpSeconds = 2
         try await Mesh.run(options) { mesh in
             let id = try await mesh.client.remember("T1")

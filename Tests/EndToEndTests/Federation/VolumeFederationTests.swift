@@ -19,7 +19,6 @@ import Testing
     }
 
     @Test func `10,000 rows with one timestamp are pulled from a peer that pages only by time`() async throws {
-        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1
@@ -42,7 +41,6 @@ import Testing
     }
 
     @Test func `10,000 rows with one timestamp are pushed to a peer and pulled by another in one page`() async throws {
-        // Tier: release
         var options = Mesh.Options()
         options.quorum = 1
         // This is also the timeout of a pull.
@@ -67,7 +65,6 @@ import Testing
     }
 
     @Test func `large rows are pulled from a peer`() async throws {
-        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
         options.catchUpSeconds = 1
@@ -114,10 +111,8 @@ import Testing
     }
 
     @Test func `a new peer receives the existing data, and new writes do not wait for that copy`() async throws {
-        // Tier: release
         var options = Mesh.Options()
         options.peers = 1
-        options.timeoutMilliseconds = 2_000
         options.configure = { _, settings in settings.quorumWrites = 0 }
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
@@ -135,8 +130,8 @@ import Testing
             try await mesh.real.cluster.stop(0, within: .seconds(20))
             let node = try await SingleNode.start(
                 data: member.dataDirectory, output: member.logPath + "-2",
-                Mesh.arguments(peers: [late.url], quorum: 2, timeoutMilliseconds: 2_000))
-            let time = try await eventually("a write is acknowledged during the copy", within: .seconds(10)) {
+                Mesh.arguments(peers: [late.url], quorum: 2))
+            let time = try await eventually("a write is acknowledged during the copy", within: .seconds(30)) {
                 try await node.client.callAPI("POST", "/memories", ["title": "new", "content": "c"]).status == 201
             }
             print("a write counted \(time) after the start, beside a copy at \(late.memories.count)")

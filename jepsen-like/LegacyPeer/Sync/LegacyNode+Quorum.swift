@@ -35,9 +35,6 @@ extension LegacyNode {
         case drifted
     }
 
-    /// The delay between the two delivery attempts.
-    private static let retryPause = Duration.milliseconds(250)
-
     func broadcast(_ change: Broadcast) async -> QuorumOutcome {
         let peers = quorumPeers
         guard isFederated else { return .off }
@@ -98,7 +95,7 @@ extension LegacyNode {
             }
             guard attempt == 1 else { break }
             do {
-                try await Task.sleep(for: LegacyNode.retryPause)
+                try await Task.sleep(for: options.retryPause)
             } catch {
                 // The node has stopped.
                 return false
