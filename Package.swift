@@ -9,6 +9,9 @@ import PackageDescription
 /// sets it for its patched copy of the tree. The tree itself contains no injected bugs.
 let mutants: [SwiftSetting] = Context.environment["MNEME_MUTANTS"] == nil ? [] : [.define("MUTANTS")]
 
+/// `MNEME_TESTABLE=1` lets tests import the modules of an optimised build. `.ci/run` sets it.
+let isTestable = Context.environment["MNEME_TESTABLE"] != nil
+
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
@@ -466,6 +469,24 @@ for target in package.targets {
     }
 }
 
+// No build optimises these modules, because they parse flags or wait for nodes. They compile up to six times faster.
+var unoptimised = ["mneme", "mneme-jepsen", "Harness", "Report"] + tests.map(\.name)
+// CI and the search for mutants run these tools briefly or not at all.
+if isTestable || !mutants.isEmpty {
+    unoptimised += ["Combinations", "HistoryCheckers", "LegacyPeer"] + benchmarks.map(\.name)
+}
+if !mutants.isEmpty { unoptimised += commandLine.map(\.name) }
+// Small modules that even a debug build optimises, because the tests would spend a tenth of their time in them.
+let optimised =
+    Context.environment["MNEME_DEBUGGER"] == nil ? ["JSON", "Randomness", "TextFormats", "VectorIndex"] : []
+for target in package.targets where target.type != .system {
+    var settings = target.swiftSettings ?? []
+    if unoptimised.contains(target.name) { settings.append(.unsafeFlags(["-Onone"])) }
+    if optimised.contains(target.name) { settings.append(.unsafeFlags(["-O"])) }
+    if isTestable { settings.append(.unsafeFlags(["-enable-testing"])) }
+    target.swiftSettings = settings
+}
+
 /// Removes every target and product that the named targets do not need.
 func keepOnly(_ names: [String], in package: Package) {
     var needed = names
@@ -490,6 +511,8 @@ if parentDirectory.lastPathComponent == "checkouts",
     FileManager.default.fileExists(atPath: parentDirectory.deletingLastPathComponent().path + "/repositories")
 {
     keepOnly(["MnemeClient"], in: package)
+    // The program chooses the compiler's flags.
+    for target in package.targets { target.swiftSettings = nil }
 } else if let names = Context.environment["MNEME_TARGETS"] {
     // SwiftPM builds one product or all of them, and all tests or none. This variable selects any set of targets.
     keepOnly(names.components(separatedBy: ","), in: package)

@@ -102,7 +102,8 @@ FNR == 1 {
     # The proof stands directly above, beside, or as the first line of the body.
     if (unproven && raw !~ /^[ \t]*\/\//) report("unchecked", unproven, "@unchecked Sendable and nonisolated(unsafe) need a comment beside them that proves them")
     unproven = code ~ /(@unchecked Sendable|nonisolated\(unsafe\))/ && !commented(raw) ? FNR : 0
-    if (code ~ /(-Ounchecked|unsafeFlags)/ || raw ~ /"-Ounchecked"/) report("build-flags", FNR, "-Ounchecked and unsafeFlags are banned")
+    if (code ~ /unsafeFlags/ && raw !~ /unsafeFlags\(\["-(O|Onone|enable-testing)"\]/ || raw ~ /"-Ounchecked"/)
+        report("build-flags", FNR, "compiler flags other than -O, -Onone and -enable-testing are banned")
 
     if (isCore && code ~ /^[ \t]*(@[A-Za-z_]+ )?(public |internal |private |package )?import / && code !~ /import Randomness$/)
         report("core-import", FNR, "the core imports only Randomness: no I/O, no Foundation")
