@@ -41,9 +41,11 @@ DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
 SIMULATOR := .build/release/mneme-sim
 MUTANT_SIMULATOR := .build-mutants/release/mneme-sim
-# These build one optimised product. `make check-all` builds everything first, and then replaces them with `:`.
-BUILD := scripts/swift build -c release --product
+# These build optimised products, separated by commas. `make check-all` builds everything first, and then replaces them
+# with `:`.
+BUILD := scripts/build release
 BUILD_MUTANT := scripts/mutants build
+HARNESS_PRODUCTS := mneme,mneme-jepsen,DiskShim,ClockShim
 WITH_PGVECTOR := MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-pgvector
 # The programs of the virtual environment that `scripts/python-environment` creates.
 PYTHON_TOOLS := $(CURDIR)/.build/python/bin
@@ -53,7 +55,7 @@ MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 # Faults between federated stores, and faults in the cluster's own nodes.
 MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
 
-MAIN_TARGETS := demo example test check-all lint format build chaos sim bench packages
+MAIN_TARGETS := demo faults example test check-all lint format build chaos sim bench packages
 
 help:
 	@for target in $(MAIN_TARGETS); do printf '  make %-10s %s\n' $$target "$$(sed -n "s/^$$target:.*## //p" Makefile)"; done
@@ -67,6 +69,10 @@ help-all:
 demo: debug ## start three nodes, write through each, kill the leader and verify that no write was lost
 	@$(DEBUG) demo $(ARGUMENTS)
 
+faults: fetch ## inject crashes, partitions and a disk fault into three nodes, check every write and make a report
+	scripts/build debug $(HARNESS_PRODUCTS)
+	@jepsen-like/short-run .build/debug $(ARGUMENTS)
+
 example: debug ## let three agents share a memory, with plain writes, conditional writes and a lease
 	@scripts/python-environment client
 	@MNEME_EXECUTABLE=$(DEBUG) .build/python-client/bin/python -B -u examples/team/agents.py
@@ -79,6 +85,9 @@ check-all: toolchain ## run the slow tests and a short run of each campaign, for
 	@scripts/packages debian python3 git
 	@scripts/check-all $(ARGUMENTS)
 
+check-platforms: ## as root: check the last commit on a minimal Debian 13 and on arm64, for a release
+	@$(MAKE) --no-print-directory check-all ARGUMENTS='fresh-machine arm64'
+
 ##@ Build
 
 build: fetch ## build the optimised executable, .build/release/mneme
@@ -89,7 +98,7 @@ index: build ## build the indexer for PostgreSQL, .build/release/mneme-index
 	$(BUILD) mneme-index
 
 debug: fetch ## build the unoptimised executable, .build/debug/mneme
-	scripts/swift build --product mneme
+	scripts/build debug mneme
 
 model: build ## download the embedding model and the reranker; MODELS=e5-small-v2 selects others
 	@$(RELEASE) model fetch $(MODELS)
@@ -115,7 +124,7 @@ setup-all: toolchain ## install the Debian and Swift packages that the build, th
 	@scripts/packages fetch
 
 clean: ## remove all build products
-	rm -rf .build .build-mutants dist clients/typescript/dist bench/etcd/etcd-load
+	rm -rf .build .build-ci .build-mutants dist clients/typescript/dist bench/etcd/etcd-load
 
 ##@ Test
 
@@ -269,10 +278,9 @@ mutants-fleet: fetch ## inject one bug at a time into a fleet and check that its
 
 ##@ Fault injection on real processes
 
-harness: build ## build mneme-jepsen, the fault-injection harness
-	$(BUILD) mneme-jepsen
-	$(BUILD) DiskShim
-	$(BUILD) ClockShim
+harness: fetch ## build the optimised executable and mneme-jepsen, the fault-injection harness
+	$(BUILD) $(HARNESS_PRODUCTS)
+	@ln -sf mneme .build/release/ai-memory
 	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
 
 chaos: harness ## inject faults into real clusters for ten minutes; ARGUMENTS=--tls, or --namespaces as root

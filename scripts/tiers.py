@@ -1,6 +1,5 @@
 """Assigns each test to one of three tiers. A test that is neither named here nor marked runs for every commit."""
 
-import functools
 import re
 from pathlib import Path
 
@@ -37,6 +36,7 @@ SCRIPTS = {
     "metrics": (
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),
     "typescript-client": ("push", "scripts/test-typescript"),
+    "faults": ("push", 'jepsen-like/short-run "$MNEME_BUILD"'),
     "shims": ("push", "jepsen-like/Shims/tests/run"),
     "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
     "python-adapters": (
@@ -53,22 +53,39 @@ SCRIPTS = {
     "model-gateway": ("release", 'python3 Tests/Integration/ExternalModel/gateway.py "$MNEME_EXECUTABLE"'),
 }
 
+# What a test target or a script suite runs besides `mneme`.
+PROGRAMS = {
+    "EndToEndTests": ["DiskShim", "ClockShim"],
+    "faults": ["mneme-jepsen", "DiskShim", "ClockShim"],
+    "shared-index": ["mneme-index"],
+    "managed-postgres": ["mneme-index"],
+}
 
-@functools.cache
-def marked_tests(target: str) -> dict[str, str]:
-    """Returns the tiers of the Swift tests whose body begins with a comment such as `// Tier: release`, by name."""
-    marked: dict[str, str] = {}
-    for path in Path("Tests", target).rglob("*.swift"):
-        text = path.read_text()
-        found = re.findall(rf"func (`[^`]*`|\w+)[^{{]*{{\n *// Tier: ({'|'.join(TIERS)})\n", text)
-        if len(found) != text.count("// Tier:"):
-            raise SystemExit(f"test: {path} has a tier that is unknown, or not on the first line of a test's body")
-        marked.update(found)
-    return marked
+# A type at the top level of a file, or a test with the comment that may begin its body.
+DECLARATION = re.compile(
+    r"^(?:[@)][^\n]* )?(?:final |private )*(?:struct|class|extension) (?P<suite>\w+)"
+    r"|^ *@Test\b.*?\bfunc (?P<name>`[^`]*`|\w+)\((?P<signature>[^{]*){(?P<push>\n *// Tier: push$)?",
+    re.MULTILINE | re.DOTALL)
 
 
-def tier_of(test: str) -> str:
-    """Returns the tier of the Swift test with the identifier `Target.Suite/name(labels)`."""
-    target = test.partition(".")[0]
-    name = re.sub(r"\([\w:]*\)$", "", test.partition("/")[2])
-    return marked_tests(target).get(name, "push" if target in PUSH_TARGETS else "commit")
+def labels(signature: str) -> str:
+    """Returns `a:_:` for `a: (x: Int, y: Int), _ b: [String: Int]) throws`."""
+    while (flat := re.sub(r"[(\[][^()\[\]]*[)\]]", "", signature)) != signature:
+        signature = flat
+    return "".join(f"{label}:" for label in re.findall(r"(\w+)(?: \w+)?:", signature))
+
+
+def swift_tests() -> dict[str, str]:
+    """Returns the tier of each `Target.Suite/test(labels)`. It reads the sources, to decide what is built."""
+    tiers: dict[str, str] = {}
+    for path in Path("Tests").glob("*Tests/**/*.swift"):
+        target, text, suite = path.parts[1], path.read_text(), ""
+        matches = list(DECLARATION.finditer(text))
+        if sum(bool(match["push"]) for match in matches) != text.count("// Tier:"):
+            raise SystemExit(f"test: {path} has a tier other than push, or not on the first line of a test's body")
+        for match in matches:
+            suite = match["suite"] or suite
+            if name := match["name"]:
+                test = f"{target}.{suite}/{name}({labels(match['signature'])})"
+                tiers[test] = "push" if match["push"] or target in PUSH_TARGETS else "commit"
+    return tiers

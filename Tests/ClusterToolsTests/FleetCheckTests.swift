@@ -37,7 +37,7 @@ import Testing
 
     @Test(arguments: [(1, "null", "two owners"), (0, staleMove, "still in move 1")])
     func `a shard that contradicts the root fails the check`(epoch: Int, move: String, problem: String) async throws {
-        // Tier: release
+        // Tier: push
         try await withFleet(epoch: epoch, move: move) { fleet, _ in
             let view = try await FleetStatusView(fleet.requireStatus(), through: fleet)
             #expect(!view.isHealthy)

@@ -76,7 +76,6 @@ extension ProcessFixture {
     }
 
     @Test func `cluster up passes flags to every node, whose bare address leads to the console`() async throws {
-        // Tier: release
         try await ProcessFixture.run { fixture in
             let base = try freeBasePort()
             let up = try fixture.mneme(

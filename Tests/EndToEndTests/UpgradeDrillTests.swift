@@ -13,7 +13,6 @@ import Testing
     }
 
     @Test func `all nodes upgrade under load, one is rolled back once, and no write is lost`() async throws {
-        // Tier: release
         let directory = try TemporaryDirectory(prefix: "mneme-upgrade-test")
         let before = directory.path + "/mneme"
         try "#!/bin/sh\nexec \(MnemeProcess.executable) \"$@\"\n".write(

@@ -11,7 +11,6 @@ import Testing
     }
 
     @Test func `fuzzed query text is never interpreted as full-text syntax`() async throws {
-        // Tier: release
         var fuzzer = try QueryFuzzer(seed: 3)
         let report = await fuzzer.run(seed: 3, numbers: 1...3_000)
         #expect(report.failures.isEmpty, "\(report.failures)")

@@ -34,14 +34,14 @@ import Testing
     @Test(
         "Membership changes, leadership transfers and full disks under faults break no invariant", arguments: [1, 3, 4])
     func membership(nodes: Int) {
-        // Tier: release
+        // Tier: push
         let coverage = run(.membership, nodes: nodes, seeds: nodes == 3 ? 12 : 4, events: 3500)
         #expect(nodes != 3 || coverage.minimumMembershipCount > 0, "a rare code path was never reached: \(coverage)")
     }
 
     @Test("Leader lease reads are never stale despite clock drift, late ticks and pauses", arguments: [1, 3, 5])
     func leases(nodes: Int) {
-        // Tier: release
+        // Tier: push
         let coverage = run(.leases, nodes: nodes, seeds: nodes == 3 ? 12 : 4, events: 3500)
         #expect(coverage.leaseReads > 50, "too few leader lease reads: \(coverage)")
     }

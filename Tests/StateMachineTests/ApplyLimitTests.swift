@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `a command that overflows the text buffer keeps the index consistent in any batching`() throws {
-        // Tier: release
+        // Tier: push
         let word = String(repeating: "lantern ", count: 120_000)
         let count = 2 * TextIndexChanges.gatheredBytesMax / word.utf8.count
         let commands =

@@ -106,7 +106,7 @@ import struct RaftCore.SplitMix64
 
     @Test(arguments: 2...4 as ClosedRange<UInt64>, [1 << 20, 48 << 10, 5 << 10])
     func `small caches keep their limits and give equal results`(seed: UInt64, cacheBytes: Int) throws {
-        // Tier: release
+        // Tier: push
         try compare(seed: seed, cacheBytes: cacheBytes)
     }
 

@@ -30,7 +30,6 @@ import Testing
     }
 
     @Test func `storage seeds are deterministic, and together they cover the counted events`() throws {
-        // Tier: release
         let first = try StoreRun(seed: 20).perform()
         let second = try StoreRun(seed: 20).perform()
         #expect(first.eventHash == second.eventHash && first.content == second.content)

@@ -137,7 +137,6 @@ struct HookMemoryTests {
     }
 
     @Test func `an erasure without a record keeps earlier messages out, and says so once`() async throws {
-        // Tier: release
         try await shell(
             """
             say user 'The door opens with swordfish'; say assistant Noted; capture; say user Uncaptured
@@ -151,7 +150,6 @@ struct HookMemoryTests {
     }
 
     @Test func `a removed part stays out if its record is older than its text`() async throws {
-        // Tier: release
         try await shell(
             """
             say user Hello; say assistant Noted; capture; say user swordfish
@@ -162,7 +160,6 @@ struct HookMemoryTests {
 
     @Test func `a copy with new ids and times omits an erased part, and a similar conversation is whole`() async throws
     {
-        // Tier: release
         try await shell(
             """
             restart() { rm -f s.jsonl; parent=; say user "The code is $1"; say assistant Noted; }
@@ -174,7 +171,6 @@ struct HookMemoryTests {
     }
 
     @Test func `an erasure without a record holds after the audit log has lost it`() async throws {
-        // Tier: release
         try await shell(
             """
             say user 'The door opens with swordfish'; say assistant Noted; stop
@@ -189,7 +185,6 @@ struct HookMemoryTests {
 
     @Test(arguments: [#"say user "$(seq -s ' ' 3000)""#, "mneme remember -n other Hello"])
     func `an erasure without a record holds after an import`(remainder: String) async throws {
-        // Tier: release
         try await shell(
             """
             \(remainder); say user 'The door opens with swordfish'; say assistant Noted; stop
@@ -203,7 +198,6 @@ struct HookMemoryTests {
     }
 
     @Test func `an erasure without a record holds after the restore of an earlier backup`() async throws {
-        // Tier: release
         try await shell(
             """
             mneme remember Hello; mneme backup early.tar
@@ -230,7 +224,6 @@ struct HookMemoryTests {
     }
 
     @Test func `an erased part stays out when its directory gets another namespace`() async throws {
-        // Tier: release
         try await shell(
             """
             say user 'The door opens with swordfish'; say assistant Noted; capture
@@ -240,7 +233,6 @@ struct HookMemoryTests {
     }
 
     @Test func `a project does not move without the records of its removed parts`() async throws {
-        // Tier: release
         try await shell(
             """
             mneme remember Hello; admin=$(mneme keys create --agent ada --may admin)
@@ -263,7 +255,6 @@ struct HookMemoryTests {
         """,
     ])
     func `a hook does not send erased text to a place that has no trace of it`(change: String) async throws {
-        // Tier: release
         try await shell(
             """
             git config mneme.project \(change.contains("second") ? "first" : "shop")
@@ -276,7 +267,6 @@ struct HookMemoryTests {
     }
 
     @Test func `a hook stores turns that were never sent, also after an import and in a fork`() async throws {
-        // Tier: release
         try await shell(
             """
             mneme remember -n other Hello; mneme export > all.json; elsewhere
@@ -289,7 +279,6 @@ struct HookMemoryTests {
     }
 
     @Test func `a hook captures through a node of an earlier release, and sends nothing twice`() async throws {
-        // Tier: release
         let path = NSTemporaryDirectory() + UUID().uuidString
         let node = try StubNode(
             path: path, status: ["memories": [], "imported": 1, "errors": []], backup: [], declaredBytes: 0)
@@ -305,7 +294,6 @@ struct HookMemoryTests {
     }
 
     @Test func `ai-memory imports the records of projects and of capture, and no others`() async throws {
-        // Tier: release
         try await shell(
             """
             mneme remember Hello; say user swordfish; say assistant Noted; capture; mneme export > all.json
@@ -316,7 +304,6 @@ struct HookMemoryTests {
     }
 
     @Test func `ai-memory imports with a write key as that key's agent`() async throws {
-        // Tier: release
         try await shell(
             """
             mkdir ../other; (cd ../other; mneme remember Elsewhere)

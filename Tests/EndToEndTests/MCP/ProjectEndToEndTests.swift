@@ -128,7 +128,6 @@ import Testing
 
     @Test(arguments: ["list a", "true"])
     func `an old project keeps the namespace that it had without records`(first: String) async throws {
-        // Tier: release
         try await shell(
             """
             repo a git@git.test:acme/api; repo b git@git.test:globex/api
@@ -150,7 +149,6 @@ import Testing
     }
 
     @Test func `origin can be renamed beside another remote`() async throws {
-        // Tier: release
         try await shell(
             """
             url=git@git.test:acme; repo a $url/shop; repo b $url/shop; keep a Tuesdays
@@ -178,7 +176,6 @@ import Testing
         "mv a b; repo a $url/starter; keep a Sundays; git -C b remote set-url origin $url/shop",
     ])
     func `the clone of a template is a new project`(steps: String) async throws {
-        // Tier: release
         try await shell(
             """
             url=git@git.test:acme; repo a $url/starter; keep a Tuesdays; \(steps)
@@ -188,7 +185,6 @@ import Testing
     }
 
     @Test func `an old project does not see what another wrote before it was opened`() async throws {
-        // Tier: release
         try await shell(
             #"""
             repo a git@git.test:acme/api; repo b git@git.test:globex/api
@@ -200,7 +196,6 @@ import Testing
     }
 
     @Test func `old worktrees and plain directories of one name are apart`() async throws {
-        // Tier: release
         try await shell(
             #"""
             for name in a b; do repo $name; git -C $name worktree add -q ../$name.trees/fix; done
@@ -210,7 +205,6 @@ import Testing
     }
 
     @Test func `with keys, a second project only reads earlier memories until the user decides`() async throws {
-        // Tier: release
         let lines = """
             repo fork git@git.test:bob/shop; list shop; says Earlier list fork; says 'Another project' keep fork Fridays
             keep shop Tuesdays; mneme mcp install --client claude
@@ -328,7 +322,6 @@ import Testing
 
     @Test(arguments: ["gemini", "codex", "claude --connection team"])
     func `a hook ignores a key file that its agent does not get`(client: String) async throws {
-        // Tier: release
         let lines = """
             mneme mcp install --client \(client); echo $admin > token; export MNEME_API_KEY_FILE=$HOME/token
             says Earlier hook \(client.prefix { $0 != " " }) shop; lacks Secret said
@@ -341,7 +334,6 @@ import Testing
         "mneme mcp install --client claude --connection personal; lacks /key .claude.json",
     ])
     func `an entry's key file replaces other keys, and stays with its store`(check: String) async throws {
-        // Tier: release
         let lines = """
             mneme connection add team --endpoints $server --api-key $admin
             echo '{"mcpServers":{"mneme":{"command":"mneme","env":{"MNEME_API_KEY_FILE":"'$HOME'/key"}}}}' > .claude.json

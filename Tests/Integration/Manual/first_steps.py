@@ -19,7 +19,7 @@ from processes import MNEME, ROOT, Process, Sandbox, until  # noqa: E402
 
 PYTHON = ROOT / ".build/python/bin/python"
 # Builds, installations and campaigns have their own steps.
-SKIPPED = r"make (test|chaos|packages|wheel)|sudo apt install|pip install"
+SKIPPED = r"make (test|faults|chaos|packages|wheel)|sudo apt install|pip install"
 WITHOUT_BUILD = {"make demo": "mneme demo", "make example": f"{PYTHON} -B -u {ROOT}/examples/team/agents.py"}
 # What the text claims of the commands whose output it does not show.
 CLAIMS = {
