@@ -26,7 +26,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
-  # The README's two commands, with another C library and the oldest supported Swift.
+  # The README's commands on the debug build, with another C library and the oldest supported Swift.
   ubuntu:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -38,4 +38,5 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: scripts/packages debian make
       - run: make demo
+      - run: make faults
       - run: make test
