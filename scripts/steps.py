@@ -13,6 +13,19 @@ class Load(enum.Enum):
     SHARED = enum.auto()
     # Has deadlines and needs every core. Only background steps run beside it.
     EXCLUSIVE = enum.auto()
+    # Saturates the machine on purpose, so nothing runs beside it. The idle priority would not protect it, because it
+    # holds only within a session, and each node has its own.
+    ALONE = enum.auto()
+
+
+class Reads(enum.Flag):
+    """What a step's result depends on, besides the files outside the manual."""
+
+    NOTHING_ELSE = 0
+    # docs/, and the Markdown files at the top.
+    MANUAL = enum.auto()
+    # The last commit, besides the working tree.
+    COMMIT = enum.auto()
 
 
 @dataclass(frozen=True)
@@ -31,6 +44,9 @@ class Step:
     # The build steps whose products it uses. They come earlier in the list.
     builds: tuple[str, ...] = ("build",)
     requires: Requirement | None = None
+    reads: Reads = Reads.NOTHING_ELSE
+    # Whether it runs only when it is named.
+    is_optional: bool = False
 
 
 NAMESPACES = Requirement("root and network namespaces", "unshare --net --mount --pid --fork true")
@@ -50,6 +66,7 @@ HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
 PREVIOUS_RELEASE = "33e81ee9"
 MUTANTS = ("build", "build-mutants")
+RELEASES = ("build", "build-releases")
 
 
 def make(target: str, arguments: str = "") -> str:
@@ -59,9 +76,9 @@ def make(target: str, arguments: str = "") -> str:
 
 def campaign(
     target: str, arguments: str = "", load: Load = Load.SHARED, builds: tuple[str, ...] = ("build",),
-    requires: Requirement | None = None,
+    requires: Requirement | None = None, reads: Reads = Reads.NOTHING_ELSE,
 ) -> Step:
-    return Step(target, make(target, arguments), load, builds, requires)
+    return Step(target, make(target, arguments), load, builds, requires, reads)
 
 
 STEPS = [
@@ -69,18 +86,19 @@ STEPS = [
         "build",
         "make setup-all && scripts/swift build -c release && "
         + make("harness model test-models DEBUG=.build/release/mneme"), Load.BACKGROUND, ()),
-    Step("build-mutants", "scripts/mutants build mneme,mneme-index,mneme-sim", Load.BACKGROUND),
-    # Swift tests use `@testable import`, so they need the debug build. These options reuse that of .ci/run.
-    Step("build-tests", "MNEME_WHOLE_MODULES=1 scripts/swift build --build-tests", Load.BACKGROUND),
-
-    # Under the fault `overload`, five nodes need all cores to meet their deadlines.
-    campaign("chaos", "--seconds 10", Load.EXCLUSIVE),
     # Three nodes get the largest writes.
     Step(
-        "overload", f"{HARNESS} run --faults overload,narrow-load --workload counter --nodes 3 --seconds 10",
-        Load.EXCLUSIVE),
-    # `chaos` runs some of the same cases, in the default directory.
-    campaign("cases", "--results .build/jepsen-cases"),
+        "overload", f"for nodes in 3 5; do {HARNESS} run --faults overload,narrow-load --workload counter "
+        "--nodes $nodes --seconds 10 || exit; done", Load.ALONE),
+    Step("build-mutants", "scripts/mutants build mneme,mneme-index,mneme-sim", Load.BACKGROUND),
+    Step(
+        "build-releases",
+        f"for commit in ddd25f7 9b9748a9 6da3845d {PREVIOUS_RELEASE}; do scripts/build-commit $commit || exit; done",
+        Load.BACKGROUND, requires=HISTORY),
+
+    # The steps `overload`, `cases` and `fleet-chaos` have the rest of `make chaos`.
+    Step("chaos", f"{HARNESS} chaos --seconds 10 --without overload", Load.EXCLUSIVE),
+    campaign("cases"),
     campaign("power", "--cycles 10"),
     campaign("fleet-chaos", "--seconds 40"),
     campaign("mesh-chaos", "--seconds 15"),
@@ -99,49 +117,49 @@ STEPS = [
     campaign("failover", "--repetitions 3"),
     campaign("membership"),
     campaign("freshness", "--rounds 200"),
-    campaign("upgrade", load=Load.EXCLUSIVE, requires=HISTORY),
+    campaign("upgrade", load=Load.EXCLUSIVE, builds=RELEASES, requires=HISTORY),
     Step(
         "upgrade-previous", make("upgrade", PREVIOUS_RELEASE) + f" && {HARNESS} run --workload memories --nodes 3 "
         f'--rate 40 --faults kill,partition --other-mneme "$(scripts/build-commit {PREVIOUS_RELEASE})"',
-        Load.EXCLUSIVE, requires=HISTORY),
-    Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, requires=HISTORY),
+        Load.EXCLUSIVE, RELEASES, HISTORY),
+    Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, RELEASES, HISTORY),
 
     campaign("mcp-clients"),
-    Step("javascript", "MNEME_EXECUTABLE=.build/release/mneme scripts/test-typescript runtimes", requires=CONTAINERS),
-    Step("agent-clients", "Tests/Integration/AgentClients/run", Load.EXCLUSIVE, requires=AGENT_CLIENTS),
+    Step(
+        "javascript", "MNEME_EXECUTABLE=.build/release/mneme scripts/test-typescript runtimes", requires=CONTAINERS,
+        reads=Reads.MANUAL),
+    Step("agent-clients", "Tests/Integration/AgentClients/run", Load.EXCLUSIVE, RELEASES, AGENT_CLIENTS),
     Step(
         "first-steps", "scripts/python-environment && unshare --net --pid --fork --mount-proc "
-        "python3 -B Tests/Integration/Manual/first_steps.py", Load.EXCLUSIVE, requires=NAMESPACES),
+        "python3 -B Tests/Integration/Manual/first_steps.py", Load.EXCLUSIVE, requires=NAMESPACES, reads=Reads.MANUAL),
     campaign("try-sign-in", requires=DEBIAN),
     Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),
     Step(
         "python-threads", "scripts/python-environment && MNEME_EXECUTABLE=.build/release/mneme "
         ".build/python/bin/pytest --quiet clients/python/tests/long_threads.py", Load.EXCLUSIVE, requires=HISTORY),
-    campaign("try-openapi"),
-    campaign("try-monitoring"),
-    campaign("try-rolling"),
-    campaign("try-recovery", requires=MICROMAMBA),
-    campaign("try-offsite", requires=MICROMAMBA),
-    campaign("try-packages", requires=CONTAINERS),
-    campaign("try-index", "--rounds 7", requires=PGVECTOR),
-    campaign("mutants-index", builds=MUTANTS),
+    campaign("try-openapi", reads=Reads.MANUAL),
+    campaign("try-monitoring", reads=Reads.MANUAL),
+    campaign("try-rolling", reads=Reads.MANUAL),
+    campaign("try-recovery", requires=MICROMAMBA, reads=Reads.MANUAL),
+    campaign("try-offsite", requires=MICROMAMBA, reads=Reads.MANUAL),
+    campaign("try-packages", requires=CONTAINERS, reads=Reads.MANUAL),
+    campaign("try-index", "--rounds 7", requires=PGVECTOR, reads=Reads.MANUAL),
+    campaign("mutants-index", builds=MUTANTS, reads=Reads.MANUAL),
     # A sample of every group in BlackBoxMutant.swift. `chaos` and `matrix` run the same workloads without a bug.
     campaign(
         "mutants-real", "--minutes 3 --only M13,M15,M12,M30,M32,M43,M68,M69,M86,M104,M120,M124,M128,M131,M134",
         builds=MUTANTS),
 
-    Step("script-tests", "MNEME_BUILD=.build/release scripts/test --tier release --only scripts --skip-build",
-         Load.EXCLUSIVE),
-    Step("swift-tests", "scripts/test --tier release --only swift --skip-build", Load.EXCLUSIVE, ("build-tests",)),
+    Step(
+        "script-tests", "MNEME_BUILD=.build/release scripts/test --tier release --skip-build", Load.EXCLUSIVE,
+        reads=Reads.MANUAL),
     campaign("console", load=Load.EXCLUSIVE),
     # These two write to dist/, as try-packages does.
-    campaign("try-wheel", load=Load.EXCLUSIVE),
-    campaign("try-site", load=Load.EXCLUSIVE, builds=()),
+    campaign("try-wheel", load=Load.EXCLUSIVE, reads=Reads.MANUAL | Reads.COMMIT),
+    campaign("try-site", load=Load.EXCLUSIVE, builds=(), reads=Reads.MANUAL),
     campaign("try-regions", "--agents 1000", Load.EXCLUSIVE),
     campaign("try-external-model", load=Load.EXCLUSIVE, requires=MICROMAMBA),
-    campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR),
-    Step("fresh-machine", f"make fetch && {PLATFORMS}/fresh-machine", Load.EXCLUSIVE, (), CHROOT),
-    Step("arm64", f"{PLATFORMS}/arm64 .build/release/mneme .build/test-models", Load.EXCLUSIVE, requires=OLDEST_SWIFT),
+    campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR, reads=Reads.MANUAL),
 
     campaign("lint-workflows", load=Load.BACKGROUND, builds=(), requires=MICROMAMBA),
     campaign("test-neon", load=Load.BACKGROUND, builds=()),
@@ -155,5 +173,13 @@ STEPS = [
     campaign("explore", load=Load.BACKGROUND),
     Step("mutants", make("mutants MUTANT_ARGUMENTS='--trials 1'"), Load.BACKGROUND, MUTANTS),
     campaign("mutants-fleet", load=Load.BACKGROUND, builds=MUTANTS),
-    campaign("try-client", load=Load.BACKGROUND),
+    campaign("try-client", load=Load.BACKGROUND, reads=Reads.COMMIT),
+
+    # `make check-platforms` runs these two, which compile everything again.
+    Step(
+        "fresh-machine", f"make fetch && {PLATFORMS}/fresh-machine", Load.EXCLUSIVE, (), CHROOT,
+        Reads.MANUAL | Reads.COMMIT, is_optional=True),
+    Step(
+        "arm64", f"{PLATFORMS}/arm64 .build/release/mneme .build/test-models", Load.EXCLUSIVE, requires=OLDEST_SWIFT,
+        reads=Reads.COMMIT, is_optional=True),
 ]

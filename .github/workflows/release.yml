@@ -50,6 +50,7 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - run: scripts/packages debian make
       - run: make check-all
+      - run: make check-platforms
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

@@ -12,6 +12,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
+os.environ.pop("MNEME_BUILD", None)
 
 
 class Checkout(unittest.TestCase):
@@ -21,9 +22,12 @@ class Checkout(unittest.TestCase):
         shutil.copytree(ROOT / "scripts", self.path / "scripts")
         self.append(".gitignore", ".build\n__pycache__\n")
         self.append(".build/ran", "")
+        self.commit(after="git init -q")
+
+    def commit(self, after="git add --all"):
         subprocess.run(
-            "git init -q && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false "
-            "commit -q --allow-empty -m empty", shell=True, cwd=self.path, check=True)
+            f"{after} && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false "
+            "commit -q --allow-empty -m test", shell=True, cwd=self.path, check=True)
 
     def append(self, name, text):
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -74,6 +78,33 @@ STEPS = [
         self.assertRegex(self.check(0, [], "--list"), "a +not run")
         self.check(0, ["build", "a", "b"])
 
+    def test_the_manual_and_a_commit_invalidate_only_the_steps_that_read_them(self):
+        self.append("scripts/steps.py", """STEPS[2:] = [
+    step("b", load=Load.EXCLUSIVE, reads=Reads.MANUAL), step("c", load=Load.EXCLUSIVE, reads=Reads.COMMIT)]""")
+        self.check(0, ["build", "a", "b", "c"])
+        self.commit()
+        self.check(0, ["build", "c"])
+        for page in "README.md", "docs/guide/é.md":
+            self.append(page, "text")
+            self.commit()
+            self.check(0, ["build", "b"])
+        self.append("Tests/docs/fixture.md", "text")
+        self.check(0, ["build", "a", "b", "c"])
+
+    def test_an_optional_step_runs_only_when_it_is_named(self):
+        self.append("scripts/steps.py", 'STEPS[1:] = [step("a", is_optional=True)]')
+        self.check(0, ["build"])
+        self.check(0, ["build", "a"], "a")
+
+    def test_nothing_runs_beside_a_step_that_needs_the_whole_machine(self):
+        self.append("scripts/steps.py", """
+command = "mkdir .build/busy && sleep 0.5 && rmdir .build/busy"
+STEPS = [Step("a", command, Load.ALONE, ()), Step("b", command, Load.BACKGROUND, ())]
+""")
+        self.check(0, [])
+        self.append("scripts/steps.py", "STEPS.reverse()")
+        self.check(0, [])
+
     def test_a_named_step_runs_again_and_fails_with_its_build(self):
         self.check(0, ["build", "b"], "b")
         self.check(0, ["build", "b"], "b")
@@ -110,20 +141,35 @@ STEPS = [
 class Test(Checkout):
     def prepare(self, swift="echo Test run with 2 tests in 1 suite", script="true"):
         self.append("scripts/tiers.py", f"""
-PUSH_TARGETS = ["B"]
+PUSH_TARGETS = ["BTests"]
 SCRIPTS = {{"script": ("commit", {script!r}), "later": ("push", "false")}}
 """)
-        self.append("Tests/A/Slow.swift", "@Test func c() {\n    // Tier: release\n}\n")
-        self.append("Tests/B/S.swift", "@Test func a() {}\n@Test(arguments: [1])\nfunc `b c`(n: Int) {}\n")
+        self.append("Tests/ATests/S.swift", "struct S {\n    @Test func a() {}\n    @Test func b() {}\n}\n")
+        self.append("Tests/ATests/S.swift", "@Suite struct Slow {\n    @Test func c() {\n// Tier: push\n}\n}\n")
+        self.append("Tests/BTests/S.swift", "extension T {\n@Test(arguments: [1])\nfunc `b c`(n: Int) {}\n}\n")
         program = ".build/debug/mnemePackageTests.xctest"
         self.append(program, f"""#!/bin/sh
-if [ "$3" = --list-tests ]; then printf '%s\\n' 'A.S/a()' 'A.S/b()' 'A.Slow/c()'; else {swift}; fi
+if [ "$3" = --list-tests ]; then printf '%s\\n' 'ATests.S/a()' 'ATests.S/b()' 'ATests.Slow/c()'; else {swift}; fi
 """)
         (self.path / program).chmod(0o755)
 
     def test_counts_the_tests_of_the_other_tiers(self):
         self.prepare()
-        self.assertRegex(self.expect(0, "test", "--skip-build"), r"run`: 2 Swift tests.*later\n.*check-all`: 1 Swift")
+        self.assertRegex(self.expect(0, "test", "--skip-build"), r"run`: 2 Swift tests.*later\n")
+
+    def test_builds_only_what_the_selected_tests_need(self):
+        self.prepare()
+        (self.path / "scripts/packages").write_text("#!/bin/sh\n")
+        (self.path / "scripts/swift").write_text('#!/bin/sh\necho "building $MNEME_TARGETS."; exit 1\n')
+        self.assertIn("building ATests,mneme.", self.expect(1, "test"))
+        for pattern, targets in ("Slow", "ATests"), (r"T/`b c`\(n:\)", "BTests"), ("later|Tests", "ATests,BTests,mneme"):
+            self.assertIn(f"building {targets}.", self.expect(1, "test", "--filter", pattern))
+        self.assertNotIn("building", self.expect(1, "test", "--filter", "typo"))
+
+    def test_fails_if_a_built_test_is_not_found_in_the_sources(self):
+        self.prepare()
+        (self.path / "Tests/ATests/S.swift").write_text("struct S {\n    @Test func a() {}\n}\n")
+        self.assertIn("ATests.S/b() is built, but", self.expect(1, "test", "--skip-build"))
 
     def test_fails_if_fewer_tests_ran_than_were_selected(self):
         self.prepare(swift="echo Test run with 1 test in 1 suite")

@@ -12,9 +12,14 @@ struct ChaosCommand: AsyncParsableCommand {
     @OptionGroup var common: CommonOptions
     @Option(help: "Duration of the fault phase in each of the seventeen runs, in seconds.")
     var seconds = 16
+    @Option(help: "Comma-separated fault mixes to leave out.")
+    var without: String?
 
     func run() async throws {
-        let mixes = Dictionary(uniqueKeysWithValues: FaultMix.all.map { ($0.name, $0) })
+        var mixes = Dictionary(uniqueKeysWithValues: FaultMix.all.map { ($0.name, $0) })
+        for name in try Selection.of(without, from: FaultMix.all.map(\.name), flag: "--without") ?? [] {
+            mixes[name] = nil
+        }
         let pairs = [
             ("register", "processes"), ("list-append", "network"), ("bank", "disks"), ("memories", "members"),
             ("set", "copies"), ("counter", "late"), ("webhooks", "processes"), ("governance", "decay"),
