@@ -162,8 +162,8 @@ if [ "$3" = --list-tests ]; then printf '%s\\n' 'ATests.S/a()' 'ATests.S/b()' 'A
         (self.path / "scripts/packages").write_text("#!/bin/sh\n")
         (self.path / "scripts/swift").write_text('#!/bin/sh\necho "building $MNEME_TARGETS."; exit 1\n')
         self.assertIn("building ATests,mneme.", self.expect(1, "test"))
-        for pattern, targets in ("Slow", "ATests"), (r"T/`b c`\(n:\)", "BTests"), ("later|Tests", "ATests,BTests,mneme"):
-            self.assertIn(f"building {targets}.", self.expect(1, "test", "--filter", pattern))
+        for text, targets in ("Slow", "ATests"), (r"T/`b c`\(n:\)", "BTests"), ("later|Tests", "ATests,BTests,mneme"):
+            self.assertIn(f"building {targets}.", self.expect(1, "test", "--filter", text))
         self.assertNotIn("building", self.expect(1, "test", "--filter", "typo"))
 
     def test_fails_if_a_built_test_is_not_found_in_the_sources(self):
