@@ -14,8 +14,9 @@ import Testing
             try await client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
             // Until then, the leader would start a snapshot for it, and retain the log for that transfer.
-            try await until("the leader misses the node", seconds: 60) {
-                try await client.status(of: leader).document["health"]?["state"]?.stringValue == "degraded"
+            try await until("the node has been silent for two election timeouts", seconds: 60) {
+                let members = try await client.members(first: leader).members
+                return members.first { $0.id == away + 1 }?.lastContactMilliseconds ?? 0 >= 1_000
             }
             try await client.writeLarge(1..<400, to: leader)
             // The data takes 24 MiB, and the log with its spare segments takes 12 to 16 MiB.
