@@ -469,8 +469,8 @@ for target in package.targets {
     }
 }
 
-// No build optimises these modules, because they parse flags or wait for nodes. They compile up to six times faster.
-var unoptimised = ["mneme", "mneme-jepsen", "Harness", "Report"] + tests.map(\.name)
+// No build optimises these modules, because they mostly wait for the product. They compile up to six times faster.
+var unoptimised = ["mneme-jepsen", "Harness", "Report"] + tests.map(\.name)
 // CI and the search for mutants run these tools briefly or not at all.
 if isTestable || !mutants.isEmpty {
     unoptimised += ["Combinations", "HistoryCheckers", "LegacyPeer"] + benchmarks.map(\.name)
