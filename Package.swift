@@ -475,6 +475,8 @@ var unoptimised = ["mneme-jepsen", "Harness", "Report"] + tests.map(\.name)
 if isTestable || !mutants.isEmpty {
     unoptimised += ["Combinations", "HistoryCheckers", "LegacyPeer"] + benchmarks.map(\.name)
 }
+// The test program links `mneme`. If that is optimised, Swift 6.3 starts its asynchronous `main` instead of the tests.
+if isTestable { unoptimised.append("mneme") }
 if !mutants.isEmpty { unoptimised += commandLine.map(\.name) }
 // Small modules that even a debug build optimises, because the tests would spend a tenth of their time in them.
 let optimised =
