@@ -39,6 +39,12 @@ struct SmallDisk {
         try SmallDisk.run(["mount", "-o", "remount,size=\(mebibytes)m", path])
     }
 
+    func usedMebibytes() throws -> Int {
+        var space = statvfs()
+        guard statvfs(path, &space) == 0 else { throw ToolError("measure \(path)", errno: errno) }
+        return (Int(space.f_blocks - space.f_bfree) * Int(space.f_frsize)) >> 20
+    }
+
     func remove() throws {
         // Unmount lazily: a failed test may have left a node running here, which only exits with the test process.
         try SmallDisk.run(["umount", "-l", path])
@@ -53,7 +59,7 @@ struct SmallDisk {
         process.standardOutput = FileHandle.nullDevice
         try process.run()
         process.waitUntilExit()
-        guard process.terminationStatus == 0 else { throw CancellationError() }
+        guard process.terminationStatus == 0 else { throw ToolError("\(words.joined(separator: " ")) failed") }
     }
 
     /// Runs `body` on a new disk of the given size, with a directory outside it for the node's output.

@@ -20,6 +20,9 @@ import Testing
             }
             try await client.writeLarge(1..<400, to: leader)
             // The data takes 24 MiB, and the log with its spare segments takes 12 to 16 MiB.
+            try await until("the idle nodes have released the rest", seconds: 60) {
+                try disks.allSatisfy { try $0.usedMebibytes() <= 50 }
+            }
             for index in 0..<3 { try disks[index].resize(mebibytes: index == away ? 40 : 60) }
             _ = try real.cluster.start(away)
             func untilShown(_ words: String, _ kind: String, on index: Int) async throws {
