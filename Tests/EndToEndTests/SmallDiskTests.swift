@@ -13,15 +13,16 @@ import Testing
             let (client, members) = (real.client, real.cluster.layout.members)
             try await client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
-            // Until then, the leader would start a snapshot for it, and retain the log for that transfer.
-            try await until("the node has been silent for two election timeouts", seconds: 60) {
+            // Until then, the leader would keep sending it a snapshot, and retain the log for that transfer.
+            try await until("the node has been silent for six election timeouts", seconds: 60) {
                 let members = try await client.members(first: leader).members
-                return members.first { $0.id == away + 1 }?.lastContactMilliseconds ?? 0 >= 1_000
+                return members.first { $0.id == away + 1 }?.lastContactMilliseconds ?? 0 >= 3_000
             }
             try await client.writeLarge(1..<400, to: leader)
             // The data takes 24 MiB, and the log with its spare segments takes 12 to 16 MiB.
-            try await until("the idle nodes have released the rest", seconds: 60) {
-                try disks.allSatisfy { try $0.usedMebibytes() <= 50 }
+            try await until("checkpoints have released the rest", seconds: 60) {
+                try await client.writeLarge(0..<5, to: leader)
+                return try disks.allSatisfy { try $0.usedMebibytes() <= 50 }
             }
             for index in 0..<3 { try disks[index].resize(mebibytes: index == away ? 40 : 60) }
             _ = try real.cluster.start(away)
