@@ -79,7 +79,9 @@ def swift_tests() -> dict[str, str]:
     """Returns the tier of each `Target.Suite/test(labels)`. It reads the sources, to decide what is built."""
     tiers: dict[str, str] = {}
     for path in Path("Tests").glob("*Tests/**/*.swift"):
-        target, text, suite = path.parts[1], path.read_text(), ""
+        target = path.parts[1]
+        text = path.read_text()
+        suite = ""
         matches = list(DECLARATION.finditer(text))
         if sum(bool(match["push"]) for match in matches) != text.count("// Tier:"):
             raise SystemExit(f"test: {path} has a tier other than push, or not on the first line of a test's body")
