@@ -175,6 +175,11 @@ STEPS = [
     campaign("mutants-fleet", load=Load.BACKGROUND, builds=MUTANTS),
     campaign("try-client", load=Load.BACKGROUND, reads=Reads.COMMIT),
 
+    # CI runs these tests on an optimised build. Here they run with the assertions of a debug build.
+    Step("build-tests", "scripts/swift build --build-tests", Load.BACKGROUND, is_optional=True),
+    Step(
+        "swift-tests", "scripts/test --tier push --only swift --skip-build", Load.EXCLUSIVE, ("build-tests",),
+        is_optional=True),
     # `make check-platforms` runs these two, which compile everything again.
     Step(
         "fresh-machine", f"make fetch && {PLATFORMS}/fresh-machine", Load.EXCLUSIVE, (), CHROOT,
