@@ -102,8 +102,8 @@ def working_tree() -> Recorder:
         "Probe.check(schemaVersion >= step.rawValue, file: file, line: line) }")
     replace(sources / "Schema/SchemaStep.swift", "has)", "{ has($0) })")
     replace(
-        sources / "Apply/ApplyContext.swift", "index = entry.index\n",
-        "index = entry.index; Probe.capture(entry, store: database.path)\n")
+        sources / "Apply/ApplyContext.swift", "index = next.index\n",
+        "index = next.index; Probe.capture(next, store: database.path)\n")
     build(tree, "PROBE", ["--build-tests"])
     (tree / "captured").mkdir()
     command = [".build/debug/mnemePackageTests.xctest", "--testing-library", "swift-testing", "--no-parallel"]

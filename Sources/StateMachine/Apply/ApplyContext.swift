@@ -41,20 +41,8 @@ final class ApplyContext {
     var subscriptionsCheckNanoseconds = Int64.min
     /// The last public key, signature and message that verified, cached because one write checks them several times.
     var lastValidSignature: [[UInt8]] = []
-    /// The vectors attached to the command being applied.
-    private(set) var vectors: TextVectors?
-    /// The agent that sent the command, if known.
-    var caller: String?
-    /// The options of the command being applied.
-    var options = CommandOptions()
-    var auth = AuthContext()
-    /// The cost that `countRemoval` has counted for this command, and for all commands of this context.
-    var stepBytes = 0
+    /// The cost that `countRemoval` has counted for all commands of this context.
     var removedBytes = 0
-    /// Whether the memory being stored triggers a webhook event.
-    var notifiesSubscribers = false
-    /// The federation peer that the change being applied came from, or nil for a local change.
-    var origin: String?
     /// The row changes of this transaction, collected for the in-memory indexes.
     var changes: [RowChange] = []
     /// Saved by `finishBatch`, before COMMIT.
@@ -77,8 +65,7 @@ final class ApplyContext {
     var versionOffset: UInt64 = 0
     /// State machine time of the entry being applied, nanoseconds since 1970.
     var logTime: Int64 = 0
-    /// The proposer's wall-clock time for the entry being applied. A configuration has none, and gets `logTime`.
-    private(set) var entryTime: Int64 = 0
+    var entry = EntryState(time: 0)
 
     init(database: Database, options: StoreOptions) throws(StoreError) {
         self.database = database
@@ -141,50 +128,42 @@ final class ApplyContext {
     /// Applies one entry. If this throws, the caller must roll back the whole transaction and discard this context.
     /// - Parameter decoded: the entry's command, if the caller has already decoded it.
     /// - Returns: the encoded outcome.
-    func apply(_ entry: LogCommand, decoded: CommandEnvelope? = nil) throws(StoreError) -> [UInt8] {
-        guard entry.index == meta.applied.index + 1 else {
+    func apply(_ next: LogCommand, decoded: CommandEnvelope? = nil) throws(StoreError) -> [UInt8] {
+        guard next.index == meta.applied.index + 1 else {
             throw StoreError(
-                doing: "apply index \(entry.index)",
+                doing: "apply index \(next.index)",
                 message: "the store is at index \(meta.applied.index); entries must follow without a gap")
         }
-        guard entry.term >= meta.applied.term else {
+        guard next.term >= meta.applied.term else {
             throw StoreError(
-                doing: "apply index \(entry.index)",
-                message: "its term \(entry.term) is below the applied term \(meta.applied.term)")
+                doing: "apply index \(next.index)",
+                message: "its term \(next.term) is below the applied term \(meta.applied.term)")
         }
-        index = entry.index
-        changeCounters?.sequence = 0
-        stepBytes = 0
-        let outcome: [UInt8]
+        index = next.index
+        let envelope = decoded == nil ? try Self.decode(next) : decoded
+        entry = EntryState(time: envelope?.timeNanoseconds ?? logTime)
+        // After the first time agreement, a single node's clock no longer advances the store's time.
+        if agreedTime.agreedRound == 0 { logTime = max(logTime, entry.time) }
+        digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
         var configuration = meta.applied.configuration
-        if case .configuration(let level) = entry.kind {
-            entryTime = logTime
-            digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
-            configuration = try save(configuration: entry.command)
+        if case .configuration(let level) = next.kind {
+            configuration = try save(configuration: next.command)
             try migrate(toLevel: level)
-            outcome = OutcomeCodec.encode(.none)
-        } else if entry.command.isEmpty {
-            digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
-            outcome = OutcomeCodec.encode(.none)
-        } else {
-            let envelope: CommandEnvelope
-            do {
-                if let decoded { envelope = decoded } else { envelope = try CommandCodec.decode(entry.command) }
-            } catch {
-                throw StoreError(doing: "apply index \(entry.index)", message: "cannot decode its command: \(error)")
-            }
-            written.add(command: envelope.command)
-            entryTime = envelope.timeNanoseconds
-            // After the first time agreement, a single node's clock no longer advances the store's time.
-            if agreedTime.agreedRound == 0 { logTime = max(logTime, entryTime) }
-            digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
-            outcome = try execute(envelope)
         }
+        let outcome = if let envelope { try execute(envelope) } else { OutcomeCodec.encode(.none) }
         meta.applied = AppliedState(
-            index: index, term: entry.term, digest: digest.finish(), logTimeNanoseconds: logTime,
+            index: index, term: next.term, digest: digest.finish(), logTimeNanoseconds: logTime,
             configuration: configuration)
         digests.append(RecentDigests.Entry(index: index, digest: meta.applied.digest))
         return outcome
+    }
+
+    /// Returns nil for a configuration or a no-op entry.
+    private static func decode(_ entry: LogCommand) throws(StoreError) -> CommandEnvelope? {
+        guard entry.kind == .command, !entry.command.isEmpty else { return nil }
+        do { return try CommandCodec.decode(entry.command) } catch {
+            throw StoreError(doing: "apply index \(entry.index)", message: "cannot decode its command: \(error)")
+        }
     }
 
     /// Returns and clears the row changes collected since the last call.
@@ -219,23 +198,20 @@ final class ApplyContext {
     }
 
     private func execute(_ envelope: CommandEnvelope) throws(StoreError) -> [UInt8] {
+        written.add(command: envelope.command)
+        // These two are not done on behalf of the caller.
         try expireOutcomes()
         try removeSubscriptionsOfInactiveKeys()
-        vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
-        caller = envelope.caller
-        options = envelope.options ?? CommandOptions()
-        // No entry may depend on what an earlier one left here, because a restarted node would lack it.
-        defer {
-            vectors = nil
-            caller = nil
-            options = CommandOptions()
-            auth = AuthContext()
-        }
+        entry.vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
+        entry.caller = envelope.caller
+        entry.options = envelope.options ?? CommandOptions()
         if let credential = envelope.credential { try require(level: credential.featureLevel) }
         // Authenticate before looking up stored outcomes, which a revoked key must not read.
         guard authenticate(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
-        if options.needsHistoryFixes || envelope.leases.count > 1 { try require(level: FeatureLevel.historyFixes) }
+        if entry.options.needsHistoryFixes || envelope.leases.count > 1 {
+            try require(level: FeatureLevel.historyFixes)
+        }
         if !envelope.leases.isEmpty { try require(level: FeatureLevel.history) }
         guard let idempotency = envelope.idempotency else { return OutcomeCodec.encode(try outcome(of: envelope)) }
         let owned = meta.has(.policyEnforcement) ? idempotency.owned(by: envelope) : idempotency

@@ -161,7 +161,7 @@ extension ApplyContext {
     /// Records that a local client wrote this version. It supersedes any row that a peer merge has set aside for this
     /// id (`TitleClaims.swift`), and any merge of the id into another memory.
     private func recordLocalVersion(_ memory: Memory) throws(StoreError) {
-        guard origin == nil else { return }
+        guard entry.origin == nil else { return }
         try dropClaim(of: memory.id)
         if meta.has(.mergeAndAuthFixes) { try removeOtherID(memory.id) }
         try recordVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)

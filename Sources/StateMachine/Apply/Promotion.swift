@@ -54,7 +54,7 @@ extension ApplyContext {
         }
         if let refusal = try refusal(ofUnsignedIn: target) { return refusal }
         if try hasExplicitExpiry(id: memory.id, expiry: memory.expiresAt) {
-            options.explicitExpiryIDs = [command.cloneID]
+            entry.options.explicitExpiryIDs = [command.cloneID]
         }
         let outcome = try store(
             StoreCommand(

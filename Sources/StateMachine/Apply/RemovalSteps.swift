@@ -12,15 +12,15 @@ extension ApplyContext {
         if let memory {
             for text in [memory.title, memory.content, memory.metadata] + memory.tags { bytes += 2 * text.utf8.count }
         }
-        stepBytes += bytes
+        entry.stepBytes += bytes
         removedBytes += bytes
     }
 
-    var isStepFull: Bool { stepBytes >= options.step?.bytesMax ?? .max }
-    var isLaterStep: Bool { options.step?.cursor != nil }
-    var removalCursor: RemovalCursor { options.step?.cursor ?? RemovalCursor(firstIndex: index) }
+    var isStepFull: Bool { entry.stepBytes >= entry.options.step?.bytesMax ?? .max }
+    var isLaterStep: Bool { entry.options.step?.cursor != nil }
+    var removalCursor: RemovalCursor { entry.options.step?.cursor ?? RemovalCursor(firstIndex: index) }
 
     /// The row limit of every step after the first. The first step checks all rows, because one denial must stop the
     /// whole request.
-    var laterRowsMax: Int? { isLaterStep ? options.step?.rowsMax : nil }
+    var laterRowsMax: Int? { isLaterStep ? entry.options.step?.rowsMax : nil }
 }

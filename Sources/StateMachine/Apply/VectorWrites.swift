@@ -86,7 +86,7 @@ extension ApplyContext {
     }
 
     private func attachedVector(_ memory: Memory) -> StoredVectors? {
-        guard let vectors, models.acceptsVectors(of: vectors.model) else { return nil }
+        guard let vectors = entry.vectors, models.acceptsVectors(of: vectors.model) else { return nil }
         let digest = TextDigest(title: memory.title, content: memory.content)
         return vectors.entries.first { $0.text == digest }.map { StoredVectors(model: vectors.model, bytes: $0.vector) }
     }

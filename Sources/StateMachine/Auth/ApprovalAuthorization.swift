@@ -14,7 +14,7 @@ extension ApplyContext {
         let governed: [String] = try rows(
             "SELECT namespace FROM standards WHERE standard_id = ?1", [.optional(replaced?.id)]
         ) { $0.text(0) }
-        let requestedAt = Timestamp.parse(request.at) ?? entryTime
+        let requestedAt = Timestamp.parse(request.at) ?? entry.time
         for permit in permits where !permit.key.isRevoked && permit.key.expiryNanoseconds > requestedAt {
             let mayWrite = written.allSatisfy { permit.may(.write, in: $0) }
             if mayWrite, governed.allSatisfy({ permit.may(.admin, in: $0) }) { return nil }

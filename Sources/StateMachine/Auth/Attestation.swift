@@ -109,7 +109,7 @@ extension ApplyContext {
     /// Checks a signature sent with a write. It must be valid and, if an access key was used, belong to the writer.
     func denialReason(for signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
         let owner = MemorySignature.agent(ofSigner: signature.signer)
-        guard auth.permit == nil || owner.hasSameBytes(as: callerName) else {
+        guard entry.auth.permit == nil || owner.hasSameBytes(as: callerName) else {
             return "'\(signature.signer)' is no key of '\(callerName)'"
         }
         return try problem(with: signature, of: message)
@@ -157,7 +157,7 @@ extension ApplyContext {
         """
 
     private func requiresSignature(in namespace: String) throws(StoreError) -> Bool {
-        guard meta.has(.accessKeys), origin == nil, hasPolicies else { return false }
+        guard meta.has(.accessKeys), entry.origin == nil, hasPolicies else { return false }
         if subtreeRules.over(namespace).contains(where: { $0.policy?.requiresSignature == true }) { return true }
         // Every write gets here, even without authentication, so a substring check avoids parsing the namespace's
         // policy in most cases.

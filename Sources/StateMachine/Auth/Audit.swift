@@ -77,7 +77,7 @@ extension StoreReader {
 
 extension ApplyContext {
     func recordCredential() throws(StoreError) {
-        guard let credential = auth.credential, credential.kind != .keyless || credential.address != nil else {
+        guard let credential = entry.auth.credential, credential.kind != .keyless || credential.address != nil else {
             return
         }
         // The change itself names a token's agent, so its claims are left out.

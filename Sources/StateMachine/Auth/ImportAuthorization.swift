@@ -1,7 +1,7 @@
 /// Applies a key's permissions to an import, which specifies its own ids and authors. Rows that the key does not allow
 /// are removed and reported before they are compared with any stored row.
 extension ApplyContext {
-    private var nonAdminPermit: Permit? { auth.permit.flatMap { $0.permissions.contains(.admin) ? nil : $0 } }
+    private var nonAdminPermit: Permit? { entry.auth.permit.flatMap { $0.permissions.contains(.admin) ? nil : $0 } }
 
     func allows(imported memory: Memory, _ report: inout ImportReport) throws(StoreError) -> Bool {
         guard let permit = nonAdminPermit, let reason = try denialReason(of: permit, forRow: memory) else {

@@ -46,7 +46,7 @@ extension StoreReader {
 extension ApplyContext {
     /// Whether the key of the command may make this namespace a parent.
     func mayInherit(from parent: String) -> Bool {
-        guard meta.has(.mergeAndAuthFixes), let readable = auth.namespaces else { return true }
+        guard meta.has(.mergeAndAuthFixes), let readable = entry.auth.namespaces else { return true }
         return readable.contains(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
     }
 
@@ -56,7 +56,7 @@ extension ApplyContext {
         guard !mayInherit(from: parent), try !(standard(of: namespace)?.parent).hasSameBytes(as: parent) else {
             return nil
         }
-        return auth.permit?.denialReason(for: .read, in: parent)
+        return entry.auth.permit?.denialReason(for: .read, in: parent)
     }
 
     /// - Parameter parent: nil removes the record.

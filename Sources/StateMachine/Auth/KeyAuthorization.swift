@@ -41,11 +41,12 @@ extension Command {
 }
 
 extension ApplyContext {
-    /// Checks the envelope's credential against the current keys, and sets `auth` and `caller` from it.
+    /// Checks the envelope's credential against the current keys, and sets `entry.auth` and `entry.caller` from it.
     /// - Returns: false if authentication fails.
     func authenticate(_ envelope: CommandEnvelope) -> Bool {
-        auth = AuthContext(credential: envelope.credential)
-        auth.registration = RemoteRegistration(agent: envelope.caller, isRegistered: envelope.credential?.isRegistered)
+        entry.auth.credential = envelope.credential
+        entry.auth.registration = RemoteRegistration(
+            agent: envelope.caller, isRegistered: envelope.credential?.isRegistered)
         switch envelope.credential?.kind {
         case nil: return keys.mode != .required || envelope.command.isProposedByNodes
         case .keyless: return keys.mode != .required
@@ -53,17 +54,17 @@ extension ApplyContext {
         case .peer: if case .push = envelope.command { return true } else { return false }
         case .key:
             let found = envelope.credential.flatMap(keys.permit(for:))
-            guard let permit = found, permit.key.isActive(at: entryTime) else { return false }
-            auth.permit = permit
-            auth.namespaces = permit.namespaces(for: .read)
-            caller = permit.key.agentID
+            guard let permit = found, permit.key.isActive(at: entry.time) else { return false }
+            entry.auth.permit = permit
+            entry.auth.namespaces = permit.namespaces(for: .read)
+            entry.caller = permit.key.agentID
             switch envelope.command {
             case .push where permit.permissions.contains(.sync):
-                auth.permit = nil
-                auth.namespaces = nil
-            case .forget, .purge: auth.namespaces = permit.namespaces(for: .write)
-            case .decide, .removeRequest: auth.namespaces = permit.namespaces(for: .approve)
-            case .storeBatch: auth.isSending = true
+                entry.auth.permit = nil
+                entry.auth.namespaces = nil
+            case .forget, .purge: entry.auth.namespaces = permit.namespaces(for: .write)
+            case .decide, .removeRequest: entry.auth.namespaces = permit.namespaces(for: .approve)
+            case .storeBatch: entry.auth.isSending = true
             default: break
             }
             return true
@@ -71,8 +72,8 @@ extension ApplyContext {
     }
 
     func denialReason(forWritingIn namespace: String) -> String? {
-        auth.permit?.denialReason(
-            for: auth.isSending && MessageRow.isInbox(namespace) ? .notify : .write, in: namespace)
+        entry.auth.permit?.denialReason(
+            for: entry.auth.isSending && MessageRow.isInbox(namespace) ? .notify : .write, in: namespace)
     }
 
     /// Checks the key's permission for a command. The switch has no default case, so a new command cannot be added
@@ -87,7 +88,8 @@ extension ApplyContext {
         case .registerEntity(let entity): return denialReason(forWritingIn: entity.namespace)
         case .forget(let forget): return forget.namespace.flatMap(denialReason(forWritingIn:))
         case .purge(let purge):
-            return purge.countMax == nil ? options.namespace.flatMap(denialReason(forWritingIn:)) : everywhere(.admin)
+            return purge.countMax == nil
+                ? entry.options.namespace.flatMap(denialReason(forWritingIn:)) : everywhere(.admin)
         case .setRegister(let register): return denialReason(forWritingIn: Permit.namespace(ofRegister: register.key))
         case .lease(let lease): return denialReason(forWritingIn: lease.name)
         case .ageLeases, .endLeases: return everywhere(.admin)
@@ -120,7 +122,7 @@ extension ApplyContext {
     }
 
     func denialReason(forActingAs agent: String) -> String? {
-        guard let permit = auth.permit, !permit.permissions.contains(.admin),
+        guard let permit = entry.auth.permit, !permit.permissions.contains(.admin),
             !agent.hasSameBytes(as: permit.key.agentID)
         else { return nil }
         return "\(Permit.denialPrefix)it belongs to '\(permit.key.agentID)', not to '\(agent)'"
@@ -135,7 +137,7 @@ extension ApplyContext {
     /// Refuses to adopt another agent's memory as a namespace's standard (its instructions and policy). Any writer can
     /// give a memory the tag or title of a standard, and as its author would then own the namespace.
     func refusal(ofAdopting memory: Memory) -> Outcome? {
-        guard auth.permit != nil else { return nil }
+        guard entry.auth.permit != nil else { return nil }
         let isOwn = [callerName, StandardRow.owner].contains { Authorship.isSameAgent(memory.author, $0) }
         let writer = memory.metadataObject[Authorship.writerKey]?.stringValue ?? callerName
         if isOwn, Authorship.isSameAgent(writer, callerName) { return nil }

@@ -2,7 +2,7 @@
 /// agent's behalf.
 extension ApplyContext {
     func tieToKey(subscription id: String) throws(StoreError) {
-        guard let permit = auth.permit else { return }
+        guard let permit = entry.auth.permit else { return }
         try put(.keySubscriptions, [.text(id), .integer(permit.id.number)])
         subscriptionsCheckNanoseconds = .min
     }
@@ -17,11 +17,11 @@ extension ApplyContext {
     /// after a key ends reaches its webhooks. `subscriptionsCheckNanoseconds` only saves the query and cannot make
     /// replicas differ: a restarted node runs the query earlier, but finds nothing to remove.
     func removeSubscriptionsOfInactiveKeys() throws(StoreError) {
-        guard keys.mode != .open, entryTime >= subscriptionsCheckNanoseconds else { return }
+        guard keys.mode != .open, entry.time >= subscriptionsCheckNanoseconds else { return }
         subscriptionsCheckNanoseconds = .max
         for tie in try ties() {
             if let key = keys.permits[tie.key]?.key, !key.isRevoked,
-                key.isActive(at: entryTime) || !isPlausible(cutoff: Timestamp.text(nanoseconds: key.expiryNanoseconds))
+                key.isActive(at: entry.time) || !isPlausible(cutoff: Timestamp.text(nanoseconds: key.expiryNanoseconds))
             {
                 subscriptionsCheckNanoseconds = min(subscriptionsCheckNanoseconds, key.expiryNanoseconds)
             } else {

@@ -30,8 +30,6 @@ struct ChangeCounters {
     var otherIDs: Int64
     /// Number of the newest change ever made.
     var last: Int64
-    /// The position of the next change within the current entry.
-    var sequence: Int64 = 0
 
     init(_ database: Database) throws(StoreError) {
         count = try database.integer(
@@ -58,7 +56,7 @@ extension ApplyContext {
     ) throws(StoreError) {
         guard changeCounters != nil else { return }
         var change = Change(number: 0, kind: kind, id: id, other: other, detail: detail, before: before)
-        if notifiesSubscribers, kind == .stored, detail == nil { change.detail = Change.announced }
+        if entry.notifiesSubscribers, kind == .stored, detail == nil { change.detail = Change.announced }
         if meta.has(.history) { try database.locate(&change, subject: subject) }
         try append(change, dependents: dependents == nil ? expiryRows(of: before) : dependents)
     }
@@ -66,10 +64,9 @@ extension ApplyContext {
     /// Records that removing a memory also removes one of its links, or its role as a namespace's standard (the memory
     /// with that namespace's instructions and policy). Call it before the memory's row is deleted.
     func recordCascade(_ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil) throws(StoreError) {
-        let sender = origin
-        origin = Change.cascade
-        defer { origin = sender }
-        try record(kind, id: id, other: other, detail: detail)
+        try with(\.origin, Change.cascade) { () throws(StoreError) in
+            try record(kind, id: id, other: other, detail: detail)
+        }
     }
 
     /// Inserts a change under the next number, with the current entry's time, caller and origin.
@@ -78,8 +75,8 @@ extension ApplyContext {
         if let memory = change.before { OutcomeCodec.write(memory, to: &before) }
         if let dependents { before.bodies(dependents) }
         var values: [Value] = [
-            .null, .integer(entryTime), .integer(Int64(change.kind.rawValue)), .optional(caller),
-            .optional(origin), .text(change.id), .optional(change.other), .optional(change.detail),
+            .null, .integer(entry.time), .integer(Int64(change.kind.rawValue)), .optional(entry.caller),
+            .optional(entry.origin), .text(change.id), .optional(change.other), .optional(change.detail),
             change.before == nil ? .null : .blob(before.bytes),
         ]
         if meta.has(.history) {
@@ -96,12 +93,12 @@ extension ApplyContext {
         guard var counters = changeCounters else { return }
         // An entry has about 16 million change numbers. Further changes, as from a huge forget, count as already
         // trimmed.
-        guard counters.sequence < 1 << Change.sequenceBits - 1 else { return try skipChange(&counters) }
-        let number = Change.number(index: index, sequence: counters.sequence)
+        guard entry.changeCount < 1 << Change.sequenceBits - 1 else { return try skipChange(&counters) }
+        let number = Change.number(index: index, sequence: entry.changeCount)
         values[0] = .integer(number)
         try insert(table, values)
-        if counters.sequence == 0 { try recordCredential() }
-        counters.sequence += 1
+        if entry.changeCount == 0 { try recordCredential() }
+        entry.changeCount += 1
         if change.kind.isOfRecord { counters.records += 1 } else { counters.count += 1 }
         counters.beforeBytes += Int64(textBytes)
         counters.last = number
@@ -130,7 +127,7 @@ extension ApplyContext {
         guard let counters = changeCounters else { return }
         let isLarge = counters.count > ChangeLimits.countMax || counters.beforeBytes > ChangeLimits.beforeBytesMax
         // Check ages only occasionally, at log indexes that are the same on every replica.
-        guard isLarge || (counters.sequence == 1 && index.isMultiple(of: 64)) else { return }
+        guard isLarge || (entry.changeCount == 1 && index.isMultiple(of: 64)) else { return }
         let oldest = try rows(
             "SELECT number, at, length(before) FROM changes ORDER BY number LIMIT ?1",
             [.count(ChangeLimits.removalBatchSize)]
@@ -229,7 +226,7 @@ extension ApplyContext {
                 !claim.content.hasSameBytes(as: WrittenText.withPlainLineEnds(removed.content))
             {
                 // Archive this text, because the client that removes the memory has never seen it.
-                let at = Timestamp.text(nanoseconds: entryTime)
+                let at = Timestamp.text(nanoseconds: entry.time)
                 try saveToArchive(claim, reason: ArchiveInfo.removedHolderReason, at: at)
             }
             try dropClaim(of: id)

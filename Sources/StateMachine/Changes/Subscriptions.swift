@@ -144,14 +144,9 @@ extension ApplyContext {
             }
             return outcome
         }
-        let approver = self.caller
-        self.caller = caller
-        notifiesSubscribers = true
-        defer {
-            self.caller = approver
-            notifiesSubscribers = false
+        return try with(\.caller, caller) { () throws(StoreError) in
+            try with(\.notifiesSubscribers, true) { () throws(StoreError) in try store(command) }
         }
-        return try store(command)
     }
 
     /// - Returns: the number of retries scheduled if the update requests any, otherwise 1. It is 0 for an unknown

@@ -10,7 +10,7 @@ extension ApplyContext {
     func successors(of memory: Memory, at: String) throws(StoreError) -> [SuccessorChains.Successor] {
         guard try !SuccessorChains.positionsOfTargets(among: [memory.id], database).isEmpty else { return [] }
         var visibility = VisibilityScope()
-        if let position = options.viewingNamespace { visibility.viewingNamespace = try storedSpelling(position) }
+        if let position = entry.options.viewingNamespace { visibility.viewingNamespace = try storedSpelling(position) }
         var chains = try SuccessorChains(database, visibility: visibility, now: at)
         return try chains.chain(after: memory)
     }

@@ -80,7 +80,7 @@ extension ApplyContext {
         guard meta.has(.correctionReusesOwnText), let now = Timestamp.parse(correction.at) else { return nil }
         let recently = Timestamp.text(nanoseconds: Timestamp.adding(seconds: -Self.followUpSeconds, to: now))
         let since = max(recently, try memory(id: id)?.memory.createdAt ?? recently)
-        let isPermanent = correction.expiresAt == nil && options.hasExplicitExpiry(of: correction.id)
+        let isPermanent = correction.expiresAt == nil && entry.options.hasExplicitExpiry(of: correction.id)
         let details = FactDetails(correction.memory(version: 0))
         // The range has the title, and the title with any suffix that begins with ` #` or ` (`.
         let ids = try rows(

@@ -23,7 +23,7 @@ extension ApplyContext {
         guard meta.has(.onlyWriterShortensLifetime), let sent = store.expiresAt, known.expiresAfter(sent) else {
             return store.expiresAt
         }
-        return options.hasExplicitExpiry(of: store.id) && known.hasSoleWriter(callerName) ? sent : known.expiresAt
+        return entry.options.hasExplicitExpiry(of: store.id) && known.hasSoleWriter(callerName) ? sent : known.expiresAt
     }
 
     /// Notes that the caller relies on a text that someone else has remembered, or keeps that note across an update.

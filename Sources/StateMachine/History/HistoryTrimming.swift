@@ -49,7 +49,7 @@ extension ApplyContext {
     private var textExpiryTime: Int64 {
         guard meta.has(.historyFixes) else { return logTime }
         if retention.limits.historySeconds == 0 { return .max }
-        return isPlausible(cutoff: Timestamp.text(nanoseconds: entryTime)) ? max(logTime, entryTime) : logTime
+        return isPlausible(cutoff: Timestamp.text(nanoseconds: entry.time)) ? max(logTime, entry.time) : logTime
     }
 
     /// Drops the earlier memory that a change holds. The change itself stays, for the audit log and the stream.

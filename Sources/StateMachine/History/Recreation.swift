@@ -8,8 +8,8 @@ extension ApplyContext {
     }
 
     func canSee(place: Change.Place) throws(StoreError) -> Bool {
-        guard auth.namespaces?.contains(place.namespace) ?? true else { return false }
-        guard let position = options.viewingNamespace, let scope = place.scope else { return true }
+        guard entry.auth.namespaces?.contains(place.namespace) ?? true else { return false }
+        guard let position = entry.options.viewingNamespace, let scope = place.scope else { return true }
         let visible = Visibility(from: try storedSpelling(position)).scopes(in: place.namespace)
         return visible & (1 << RowScope.number(scope)) != 0
     }
@@ -24,7 +24,9 @@ extension ApplyContext {
             return .deny("an archived memory that this key may not change has the id now")
         }
         let storing = try evaluate(.store, in: store.namespace, caller: callerName, target: nil)
-        guard let last = try newestState(of: store.id), last.version != options.revertedVersion else { return storing }
+        guard let last = try newestState(of: store.id), last.version != entry.options.revertedVersion else {
+            return storing
+        }
         let update = UpdateCommand(
             id: store.id, tier: store.tier, namespace: store.namespace, expiresAt: store.expiresAt ?? "", at: store.at)
         return try storing.and(evaluate(update, of: last).decision)
@@ -47,14 +49,14 @@ extension ApplyContext {
         }
         let removal = try database.lastWrite(of: store.id)
         try revive(memory.id)
-        notifiesSubscribers = true
-        defer { notifiesSubscribers = false }
-        try insert(memory, as: leavesArchive ? .restored : .stored)
-        if leavesArchive { try remove(.archive, key: [.text(memory.id)]) }
-        try detachArchivedText(from: memory)
-        if !options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
-        if let removal, !leavesArchive { try restoreDependentRows(of: removal) }
-        try restoreLinks(of: memory.id, at: store.at)
+        try with(\.notifiesSubscribers, true) { () throws(StoreError) in
+            try insert(memory, as: leavesArchive ? .restored : .stored)
+            if leavesArchive { try remove(.archive, key: [.text(memory.id)]) }
+            try detachArchivedText(from: memory)
+            if !entry.options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
+            if let removal, !leavesArchive { try restoreDependentRows(of: removal) }
+            try restoreLinks(of: memory.id, at: store.at)
+        }
         return .stored(id: memory.id, version: version, created: true)
     }
 

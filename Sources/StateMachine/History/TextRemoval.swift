@@ -80,13 +80,14 @@ extension ApplyContext {
             let reverts = try rows("SELECT number, namespace FROM pending WHERE stored_id = ?1", [.text(id)]) {
                 (number: $0.int64(0), namespace: $0.text(1))
             }
-            numbers += reverts.filter { isErasing || auth.namespaces?.contains($0.namespace) != false }.map(\.number)
+            numbers += reverts.filter { isErasing || entry.auth.namespaces?.contains($0.namespace) != false }.map(
+                \.number)
         }
         // A request to store names no id, so it is found by the titles that the memory has had.
         for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
             var isShared = false
             if meta.has(.historyFixes) {
-                guard isErasing || auth.namespaces?.contains(namespace) != false else { continue }
+                guard isErasing || entry.auth.namespaces?.contains(namespace) != false else { continue }
                 if let last, MessageRow.isInbox(namespace) || title.hasSuffix(" (\(id))") {
                     numbers += try requests(creating: last, in: namespace, as: title, isErasing: isErasing)
                     isShared = !title.hasSuffix(" (\(id))")
@@ -178,7 +179,9 @@ extension ApplyContext {
             // An import can reuse the id of a memory that was deleted outside the key's namespaces. That history stays.
             var start: Int64 = 0
             for number in try changeNumbers(of: id, where: "kind = \(ChangeKind.deleted.rawValue)") {
-                if let name = try change(number)?.namespace, auth.namespaces?.contains(name) == false { start = number }
+                if let name = try change(number)?.namespace, entry.auth.namespaces?.contains(name) == false {
+                    start = number
+                }
             }
             for number in try changeNumbers(of: id) where number > start {
                 // The archive may hold an earlier text of a live or deleted memory, whose other versions must stay.
@@ -193,7 +196,7 @@ extension ApplyContext {
     /// Drops the texts of a change that are in the caller's namespaces. A move has its title in one namespace, and its
     /// earlier memory in another.
     private func dropOwnText(ofChange number: Int64) throws(StoreError) {
-        guard meta.has(.historyFixes), let own = auth.namespaces, let change = try change(number) else {
+        guard meta.has(.historyFixes), let own = entry.auth.namespaces, let change = try change(number) else {
             return try dropText(ofChange: number)
         }
         let ownsTitle = change.namespace.map { own.contains($0) } ?? true
@@ -299,8 +302,8 @@ extension ApplyContext {
         let isRejected = row.status == PendingRow.pending && row.action != .delete && row.action != .promote
         if isRejected {
             row.status = PendingRow.rejected
-            row.decidedBy = caller ?? StandardRow.owner
-            row.decidedAt = Timestamp.text(nanoseconds: entryTime)
+            row.decidedBy = entry.caller ?? StandardRow.owner
+            row.decidedAt = Timestamp.text(nanoseconds: entry.time)
         }
         try update(.pending, row.values)
         try indexTitle(ofRequest: number)

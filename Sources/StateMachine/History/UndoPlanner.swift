@@ -18,12 +18,13 @@ struct UndoPlanner {
     init(_ query: UndoQuery, for executor: UndoQuery.Executor, _ reader: StoreReader) throws(StoreError) {
         (self.reader, self.query, self.executor) = (reader, query, executor)
         context = try ApplyContext(evaluatingOn: reader.database)
-        context.caller = executor.agentID
-        context.auth = AuthContext(permit: executor.permit, namespaces: reader.namespaces)
-        context.auth.registration = RemoteRegistration(agent: executor.agentID, isRegistered: executor.isRegistered)
+        context.entry.caller = executor.agentID
+        context.entry.auth = AuthContext(permit: executor.permit, namespaces: reader.namespaces)
+        context.entry.auth.registration = RemoteRegistration(
+            agent: executor.agentID, isRegistered: executor.isRegistered)
     }
 
-    var hasMissedRegistration: Bool { context.auth.registration.wasMissed }
+    var hasMissedRegistration: Bool { context.entry.auth.registration.wasMissed }
 
     /// - Returns: nil if the memory is hidden from the reader, or there is nothing to undo.
     mutating func step(for id: String, depth: Int = 0) throws(StoreError) -> UndoStep? {
@@ -68,8 +69,8 @@ struct UndoPlanner {
 
     private func evaluate(_ step: UndoStep, with options: CommandOptions = .init()) throws(StoreError) -> PolicyDecision
     {
-        context.options = options
-        context.options.viewingNamespace = reader.viewingNamespace
+        context.entry.options = options
+        context.entry.options.viewingNamespace = reader.viewingNamespace
         let (id, current) = (step.last.id, step.last.version)
         var action = GovernedCommand.Action.delete(DeleteCommand(id: id, expectedVersion: current))
         var refusal: Outcome?

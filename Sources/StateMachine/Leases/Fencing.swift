@@ -13,7 +13,7 @@ extension ApplyContext {
     /// restored from a backup does not repeat the tokens that were granted after that backup.
     func nextLeaseToken() throws(StoreError) -> UInt64 {
         let last = try database.integer("SELECT coalesce((SELECT token FROM last_lease_token), 0)")
-        let token = max(last + 1, min(entryTime / 1_000, Self.clockTokenMax))
+        let token = max(last + 1, min(entry.time / 1_000, Self.clockTokenMax))
         try put(.lastLeaseToken, [.integer(1), .integer(token)])
         return UInt64(token)
     }
@@ -28,7 +28,9 @@ extension ApplyContext {
         by conditions: [LeaseCondition], _ apply: () throws(StoreError) -> Outcome
     ) throws(StoreError) -> Outcome {
         for condition in conditions {
-            if let reason = auth.permit?.denialReason(for: .read, in: condition.name) { return .denied(reason: reason) }
+            if let reason = entry.auth.permit?.denialReason(for: .read, in: condition.name) {
+                return .denied(reason: reason)
+            }
             guard try holder(of: condition) != nil else { return .refused(.leaseEnded, detail: condition.description) }
         }
         let outcome = try apply()
@@ -44,11 +46,11 @@ extension ApplyContext {
         let ids = try rows("SELECT pending_id FROM pending_leases WHERE name = ?1 ORDER BY pending_id", [.text(name)]) {
             $0.text(0)
         }
-        let (actualCaller, now) = (caller, Timestamp.text(nanoseconds: entryTime))
-        defer { caller = actualCaller }
+        let now = Timestamp.text(nanoseconds: entry.time)
         for id in ids {
+            let rejection = DecideCommand(pendingID: id, isApproval: false, caller: Self.decider, freshID: "", at: now)
             // An action that was decided or erased in the meantime refuses this, and stays as it is.
-            _ = try decide(DecideCommand(pendingID: id, isApproval: false, caller: Self.decider, freshID: "", at: now))
+            _ = try with(\.caller, Self.decider) { () throws(StoreError) in try decide(rejection) }
             try remove(.pendingLeases, key: [.text(name), .text(id)])
         }
     }

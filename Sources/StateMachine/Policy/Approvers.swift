@@ -43,11 +43,11 @@ extension ApplyContext {
     /// - Returns: nil if the action's memory is gone.
     func reevaluate(_ row: PendingRow) throws(StoreError) -> PolicyDecision? {
         let (request, requestOptions) = try row.request()
-        let approver = (caller, options, auth)
-        defer { (caller, options, auth) = approver }
-        (caller, options, auth) = (request.caller, requestOptions, AuthContext())
-        auth.registration = .ofRequester(request.caller, approver.2.credential)
-        options.viewingNamespace = nil
-        return try evaluate(request.action)?.decision
+        var requester = entry
+        requester.caller = request.caller
+        requester.options = requestOptions
+        requester.options.viewingNamespace = nil
+        requester.auth = AuthContext(registration: .ofRequester(request.caller, entry.auth.credential))
+        return try with(\.self, requester) { () throws(StoreError) in try evaluate(request.action)?.decision }
     }
 }

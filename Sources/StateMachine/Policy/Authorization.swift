@@ -6,7 +6,7 @@ extension ApplyContext {
     /// - Returns: the outcome with which the command is refused, or nil if it is authorized.
     func authorize(_ command: Command) throws(StoreError) -> Outcome? {
         guard needsAuthorization else { return nil }
-        if let permit = auth.permit, let reason = try denialReason(of: permit, for: command) {
+        if let permit = entry.auth.permit, let reason = try denialReason(of: permit, for: command) {
             return .denied(reason: reason)
         }
         switch command {
@@ -69,7 +69,7 @@ extension ApplyContext {
 
     private func refusal(of link: UnlinkCommand) throws(StoreError) -> Outcome? {
         if try refusal(ofMissing: [link.sourceID, link.targetID]) != nil { return .counted(0) }
-        let relation = options.relation ?? SuccessorChains.relation
+        let relation = entry.options.relation ?? SuccessorChains.relation
         return try refusal(ofChanging: LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: relation))
     }
 
@@ -172,8 +172,8 @@ extension ApplyContext {
     }
 
     private func refusal(ofHiddenRequest id: String) throws(StoreError) -> Outcome? {
-        var scope = VisibilityScope(namespaces: auth.namespaces)
-        if let position = options.viewingNamespace { scope.viewingNamespace = try storedSpelling(position) }
+        var scope = VisibilityScope(namespaces: entry.auth.namespaces)
+        if let position = entry.options.viewingNamespace { scope.viewingNamespace = try storedSpelling(position) }
         guard scope.isRestricted else { return nil }
         var parts = QueryParts()
         parts.require("pending.id = ?", .text(id))

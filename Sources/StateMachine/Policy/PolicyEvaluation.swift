@@ -35,9 +35,10 @@ enum PolicyDecision: Hashable {
 extension ApplyContext {
     /// Whether any standard, viewing namespace or key could restrict the command. If not, authorization costs no query.
     var needsAuthorization: Bool {
-        meta.has(.policyEnforcement) && (hasPolicies || options.viewingNamespace != nil || auth.permit != nil)
+        meta.has(.policyEnforcement)
+            && (hasPolicies || entry.options.viewingNamespace != nil || entry.auth.permit != nil)
     }
-    var callerName: String { caller ?? "" }
+    var callerName: String { entry.caller ?? "" }
 
     /// Checks the key's write permission, and combines the decisions of all policies over the namespace. Without a
     /// valid policy, everything is allowed.
@@ -48,7 +49,7 @@ extension ApplyContext {
         var (all, ruled) = (PolicyDecision.allow, PolicyDecision.allow)
         for policy in try policies(over: namespace) {
             let decision = try decide(policy)
-            if auth.isUndoing, try mayUndo(despite: decision, of: policy) { continue }
+            if entry.auth.isUndoing, try mayUndo(despite: decision, of: policy) { continue }
             if case .rule = policy.source { ruled = ruled.and(decision) } else { all = all.and(decision) }
         }
         // A subtree rule's approver decides in place of those of standards, unless the rule lets anyone approve.
@@ -91,7 +92,7 @@ extension ApplyContext {
         storing title: String, in namespace: String, by agent: String, at: String
     ) throws(StoreError) -> PolicyDecision {
         let writing = try evaluate(.store, in: namespace, caller: agent, target: nil)
-        guard needsAuthorization, hasPolicies || options.viewingNamespace != nil, !MessageRow.isInbox(namespace),
+        guard needsAuthorization, hasPolicies || entry.options.viewingNamespace != nil, !MessageRow.isInbox(namespace),
             let held = try titleHolder(namespace, title, at: at)
         else {
             return writing
@@ -108,7 +109,7 @@ extension ApplyContext {
         {
             all = try all.and(evaluate(editing: replaced.memory, by: agent))
         }
-        guard needsAuthorization, store.tier == .long || options.hasExplicitExpiry(of: store.id),
+        guard needsAuthorization, store.tier == .long || entry.options.hasExplicitExpiry(of: store.id),
             !MessageRow.isInbox(namespace),
             let held = try titleHolder(namespace, store.title, at: store.at)
         else { return all }
@@ -328,7 +329,7 @@ extension ApplyContext {
             "SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(memory.id)]
         ) { $0.text(0) }
         var all = PolicyDecision.allow
-        if let permit = auth.permit, !namespaces.allSatisfy({ permit.may(.admin, in: $0) }) {
+        if let permit = entry.auth.permit, !namespaces.allSatisfy({ permit.may(.admin, in: $0) }) {
             return .deny(Permit.denialPrefix + "it has no right 'admin' where this memory is the standard")
         }
         for namespace in namespaces { all = try all.and(evaluate(changingPolicyOf: namespace, by: agent)) }

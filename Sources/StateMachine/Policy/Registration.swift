@@ -24,16 +24,17 @@ extension ApplyContext {
     /// collected.
     func isRegistered(_ agent: String) throws(StoreError) -> Bool {
         if keepsRegistrations { return try memory(namespace: AgentRow.namespace, title: AgentRow.title(agent)) != nil }
-        guard auth.registration.agent.hasSameBytes(as: agent) else { return false }
-        if auth.registration.isRegistered == nil { auth.registration.wasMissed = true }
-        return auth.registration.isRegistered ?? false
+        guard entry.auth.registration.agent.hasSameBytes(as: agent) else { return false }
+        if entry.auth.registration.isRegistered == nil { entry.auth.registration.wasMissed = true }
+        return entry.auth.registration.isRegistered ?? false
     }
 
     /// Returns the outcome of `execute`, or `registrationUnknown` if the root's answer could change it.
     func unlessRegistrationIsMissed(
         by command: Command, _ execute: () throws(StoreError) -> Outcome
     ) throws(StoreError) -> Outcome {
-        guard !keepsRegistrations, auth.registration.agent != nil, auth.registration.isRegistered == nil else {
+        guard !keepsRegistrations, entry.auth.registration.agent != nil, entry.auth.registration.isRegistered == nil
+        else {
             return try execute()
         }
         if let requester = try requesterWhoNeedsRegistration(command) {
@@ -43,7 +44,7 @@ extension ApplyContext {
         if try writesSomeRowsThatNeedRegistration(command) { return unknown }
         let outcome = try execute()
         switch outcome {
-        case .denied, .refused(.voterUnknown, _): return auth.registration.wasMissed ? unknown : outcome
+        case .denied, .refused(.voterUnknown, _): return entry.auth.registration.wasMissed ? unknown : outcome
         default: return outcome
         }
     }

@@ -140,8 +140,8 @@ extension StoreReader {
 
 extension ApplyContext {
     func canSee(_ memory: Memory) throws(StoreError) -> Bool {
-        guard auth.namespaces?.contains(memory.namespace) ?? true else { return false }
-        guard let position = options.viewingNamespace else { return true }
+        guard entry.auth.namespaces?.contains(memory.namespace) ?? true else { return false }
+        guard let position = entry.options.viewingNamespace else { return true }
         return Visibility(from: try storedSpelling(position)).includes(memory)
     }
 

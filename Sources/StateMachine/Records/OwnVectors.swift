@@ -150,7 +150,7 @@ extension ApplyContext {
             SELECT c.dimension, \(StoredRecord.isLiveSQL) FROM record_spaces s
             CROSS JOIN record_codes c ON c.space = s.id CROSS JOIN records r ON r.version = c.version
             WHERE s.id = (SELECT id FROM record_spaces WHERE path = ?2) AND c.version != ?3 ORDER BY c.version DESC
-            """, [.integer(entryTime), .blob(space.path), .integer(old?.version ?? 0)]
+            """, [.integer(entry.time), .blob(space.path), .integer(old?.version ?? 0)]
         ) { row in
             guard row.int64(0) != dimension else { return false }
             if row.int64(1) != 0 { other = Int(row.int64(0)) }

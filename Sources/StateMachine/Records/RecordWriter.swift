@@ -37,7 +37,7 @@ struct RecordWriter {
     var lastVersion: Int64 { totals.version }
 
     func row(_ space: RecordSpace, _ key: String) throws(StoreError) -> (record: StoredRecord, isLive: Bool)? {
-        try context.database.recordRow(space, key, at: context.entryTime)
+        try context.database.recordRow(space, key, at: context.entry.time)
     }
 
     /// Stores a record under the next version.
@@ -49,7 +49,7 @@ struct RecordWriter {
         withTimesOf original: StoredRecord? = nil
     ) throws(StoreError) -> Int64 {
         totals.version += 1
-        var record = StoredRecord(space, key, content, version: totals.version, at: context.entryTime)
+        var record = StoredRecord(space, key, content, version: totals.version, at: context.entry.time)
         if let old {
             record.spaceID = old.record.spaceID
             if old.isLive {
@@ -112,7 +112,7 @@ struct RecordWriter {
         in range: RecordRange, through version: Int64 = .max, costMax: Int
     ) throws(StoreError) -> StoredRecord? {
         var (found, cost, next) = ([StoredRecord](), 0, StoredRecord?.none)
-        try context.database.scanRecords(in: range, at: context.entryTime) { record, _ throws(StoreError) in
+        try context.database.scanRecords(in: range, at: context.entry.time) { record, _ throws(StoreError) in
             guard record.version <= version else { return true }
             if cost < costMax { found.append(record) } else { next = record }
             cost += record.removalCost(vectorBytes: try context.database.ownVectorBytes(record.version))

@@ -36,7 +36,7 @@ extension ApplyContext {
                 missing.append(id)
                 continue
             }
-            if !options.isDryRun { try archive(existing, reason: command.reason, at: command.at, as: .archived) }
+            if !entry.options.isDryRun { try archive(existing, reason: command.reason, at: command.at, as: .archived) }
             countRemoval(of: existing.memory)
             archived.append(id)
         }

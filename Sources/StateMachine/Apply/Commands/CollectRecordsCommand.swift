@@ -20,7 +20,7 @@ public struct CollectRecordsCommand: CommandDefinition {
         try writer.continueSweep()
         // Expired records are absent already, so their removal can wait for the end of a move.
         if includesExpired, context.fleet?.isMoving != true,
-            context.isPlausible(cutoff: Timestamp.text(nanoseconds: context.entryTime))
+            context.isPlausible(cutoff: Timestamp.text(nanoseconds: context.entry.time))
         {
             try writer.removeExpired()
         }
@@ -53,10 +53,10 @@ extension RecordWriter {
     fileprivate mutating func removeExpired() throws(StoreError) {
         let versions = try context.rows(
             "SELECT version FROM records WHERE expires_at <= ?1 ORDER BY expires_at, version LIMIT ?2",
-            [.integer(context.entryTime), .count(CommandLimits.collectMax)]
+            [.integer(context.entry.time), .count(CommandLimits.collectMax)]
         ) { $0.int64(0) }
         for version in versions where removalCost < Self.stepCostMax {
-            if let row = try context.database.recordRow(version: version, at: context.entryTime) {
+            if let row = try context.database.recordRow(version: version, at: context.entry.time) {
                 try remove(row.record)
             }
         }

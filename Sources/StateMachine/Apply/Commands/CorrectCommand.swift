@@ -39,7 +39,7 @@ public struct CorrectCommand: CommandDefinition {
 
 extension ApplyContext {
     fileprivate func correct(_ command: CorrectCommand) throws(StoreError) -> Outcome {
-        caller = command.caller
+        entry.caller = command.caller
         var sent = command.store
         guard let old = try visibleMemory(id: command.id)?.memory, try !isExpired(old, at: sent.at) else {
             return .notFound
@@ -60,7 +60,7 @@ extension ApplyContext {
         if try titleHolder(titled.namespace, titled.title, at: sent.at) != nil { return .idTaken(id: sent.id) }
         if let refusal = try refusal(ofSuperseded: old, at: sent.at) { return refusal }
         guard decision.needsApproval else { return try store(titled, superseding: old.id) }
-        options.variant = .correction(of: old.id)
+        entry.options.variant = .correction(of: old.id)
         // An approval gives the memory a new id, so the request can have this one.
         let request = GovernedCommand(action: .store(sent), caller: callerName, pendingID: sent.id, at: sent.at)
         return try queue(request, namespace: old.namespace, target: old)

@@ -39,7 +39,7 @@ public struct DecideCommand: CommandDefinition {
 extension ApplyContext {
     /// - Parameter isFromPeer: a federation peer made the decision and has already checked the approver.
     func decide(_ command: DecideCommand, isFromPeer: Bool = false) throws(StoreError) -> Outcome {
-        caller = command.caller
+        entry.caller = command.caller
         guard
             var row = try row(
                 "SELECT \(PendingRow.columns) FROM pending WHERE id = ?1", [.text(command.pendingID)],
@@ -130,21 +130,22 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         let (queued, requestOptions) = try row.request()
         if !isFromPeer, let refusal = try reauthorize(pending: queued, token: row.token()) { return refusal }
-        options.revertedVersion = isFromPeer ? nil : requestOptions.revertedVersion
-        options.variant = requestOptions.variant
-        options.replacesRank = requestOptions.replacesRank
-        options.tierDefaultExpiry = Self.shifted(requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)
-        options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
+        entry.options.revertedVersion = isFromPeer ? nil : requestOptions.revertedVersion
+        entry.options.variant = requestOptions.variant
+        entry.options.replacesRank = requestOptions.replacesRank
+        entry.options.tierDefaultExpiry = Self.shifted(
+            requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)
+        entry.options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
         let memoryID: String
         // The action is attributed to its requester, not to the approver.
-        caller = queued.caller
-        auth.registration = .ofRequester(queued.caller, auth.credential)
+        entry.caller = queued.caller
+        entry.auth.registration = .ofRequester(queued.caller, entry.auth.credential)
         if let refusal = try refusal(ofApproving: queued.action, row, at: command.at) { return refusal }
         if case .store(let store) = queued.action, let condition = requestOptions.titleCondition {
             let holder = try titleHolder(store.namespace, store.title, at: command.at)
             guard condition.holds(for: holder) else { return .refused(.conditionFailed, detail: condition.text) }
         }
-        if meta.has(.changeStream), !isFromPeer, options.variant == nil {
+        if meta.has(.changeStream), !isFromPeer, entry.options.variant == nil {
             try preserveChanges(since: row, queued.action, at: command.at)
         }
         switch try execute(queued.action, of: queued.caller, command, asOf: isFromPeer ? row.requestedAt : nil) {
@@ -164,18 +165,18 @@ extension ApplyContext {
             return .refused(.notExecuted, detail: "\(outcome)")
         }
         // The request now holds a copy of the correction's text, and must lose it when the correction is removed.
-        if options.variant?.correctedID != nil { row.memoryID = memoryID }
+        if entry.options.variant?.correctedID != nil { row.memoryID = memoryID }
         row.status = PendingRow.approved
         row.decidedBy = decider
         row.decidedAt = command.at
         // `row` was read before the deletion removed the memory's title from its requests.
-        if meta.has(.history), row.action == .delete, options.variant == nil,
+        if meta.has(.history), row.action == .delete, entry.options.variant == nil,
             try !isArchived(memoryID) || meta.has(.historyFixes)
         {
             row = try row.withoutText()
         }
         try update(.pending, row.values)
-        caller = command.caller
+        entry.caller = command.caller
         try record(.decided, id: row.id, other: row.namespace, detail: row.status)
         return .decided(memoryID: memoryID.isEmpty ? nil : memoryID, by: decider)
     }
@@ -206,7 +207,7 @@ extension ApplyContext {
                         + "reject the request, so that its author can make a new one")
             }
         }
-        if let id = options.variant?.correctedID { return try refusal(ofApproving: row, correcting: id, at: at) }
+        if let id = entry.options.variant?.correctedID { return try refusal(ofApproving: row, correcting: id, at: at) }
         if case .store(let store) = action, try isRevert(store),
             let holder = try titleHolder(store.namespace, store.title, at: at)
         {
@@ -272,11 +273,11 @@ extension ApplyContext {
             {
                 return .stored(id: existing.id, version: existing.version, created: false)
             }
-            if options.variant?.correctedID != nil { store = try withFreeTitle(store) }
+            if entry.options.variant?.correctedID != nil { store = try withFreeTitle(store) }
             if let refusal = try refusal(ofSigning: store, isSent: false) { return refusal }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
-            if options.variant != nil { return try perform(action, caller: caller) }
+            if entry.options.variant != nil { return try perform(action, caller: caller) }
             let checksVersion = meta.has(.changeStream)
             return try self.delete(
                 DeleteCommand(id: delete.id, expectedVersion: checksVersion ? delete.expectedVersion : nil))

@@ -84,7 +84,7 @@ extension ApplyContext {
         if try database.integer("SELECT count(*) FROM erasures") >= EraseCommand.erasuresMax {
             try remove(.erasures, key: [.integer(try database.integer("SELECT min(entry_index) FROM erasures"))])
         }
-        try insert(.erasures, [.integer(Int64(index)), .text(id), .text(Timestamp.text(nanoseconds: entryTime))])
+        try insert(.erasures, [.integer(Int64(index)), .text(id), .text(Timestamp.text(nanoseconds: entry.time))])
         return .counted(Int(index))
     }
 }

@@ -46,8 +46,8 @@ extension ApplyContext {
     func forget(_ command: ForgetCommand) throws(StoreError) -> Outcome {
         var targets = try matches(of: command)
         let pageEnd = targets.count == laterRowsMax ? targets.last : nil
-        if standardsCount > 0 || needsAuthorization || !options.tags.isEmpty {
-            let tags = Set(options.tags.map { Array(ComposedText.of($0).utf8) })
+        if standardsCount > 0 || needsAuthorization || !entry.options.tags.isEmpty {
+            let tags = Set(entry.options.tags.map { Array(ComposedText.of($0).utf8) })
             for number in exchange(&targets, with: []) {
                 guard let memory = try memory(row: number)?.memory, try canSee(memory),
                     tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
@@ -63,7 +63,7 @@ extension ApplyContext {
             guard let namespace = try memory(row: number)?.memory.namespace, !mayChange(namespace) else { continue }
             return .refused(.frozen, detail: namespace)
         }
-        if options.isDryRun, meta.has(.historyFixes) {
+        if entry.options.isDryRun, meta.has(.historyFixes) {
             var ids: [String] = []
             for number in targets.firstMatches {
                 ids += try rows("SELECT id FROM memories WHERE row = ?1", [.integer(number)]) { $0.text(0) }
@@ -71,8 +71,8 @@ extension ApplyContext {
             return .matched(count: targets.count, ids: ids)
         }
         // Later steps compare `firstIndex` with versions.
-        var cursor = options.step?.cursor ?? RemovalCursor(firstIndex: version)
-        for (count, number) in targets.enumerated() where !options.isDryRun {
+        var cursor = entry.options.step?.cursor ?? RemovalCursor(firstIndex: version)
+        for (count, number) in targets.enumerated() where !entry.options.isDryRun {
             if isStepFull { return .unfinished(count: count, cursor) }
             guard let row = try memory(row: number) else { continue }
             cursor.row = number
@@ -99,7 +99,7 @@ extension ApplyContext {
             require("\(MessageRow.isNotMessageSQL) AND namespace <>", .text(AgentRow.namespace))
         }
         if let tier = command.tier { require("tier =", .integer(Int64(tier.rawValue))) }
-        if let tag = options.tags.first(where: {
+        if let tag = entry.options.tags.first(where: {
             $0.utf8.allSatisfy { ASCII.isVisible($0) && !#""\"#.utf8.contains($0) }
         }
         ) {
@@ -114,7 +114,7 @@ extension ApplyContext {
             values.append(.text(textQuery(pattern).expression))
             conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
-        if let own = auth.namespaces, command.namespace == nil, !isLaterStep {
+        if let own = entry.auth.namespaces, command.namespace == nil, !isLaterStep {
             // The first step blocks all writes, so limit it to the key's namespaces instead of scanning every row.
             let listed = "row IN (\(own.selecting("row", from: "memories")))"
             conditions.append(command.pattern == nil ? listed : own.condition(on: "+namespace"))
@@ -122,7 +122,7 @@ extension ApplyContext {
             for text in own.bounds { values.append(.text(text)) }
         }
         var table = "memories"
-        if let cursor = options.step?.cursor {
+        if let cursor = entry.options.step?.cursor {
             require("row >", .integer(cursor.row))
             require("version <", .integer(Int64(clamping: cursor.firstIndex)))
             // Without an index, the later steps together scan the table once. With one, each step would sort all

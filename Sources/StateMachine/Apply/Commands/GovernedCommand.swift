@@ -91,7 +91,7 @@ public struct GovernedCommand: CommandDefinition {
 extension ApplyContext {
     func governed(_ command: GovernedCommand) throws(StoreError) -> Outcome {
         // An update records its writer, and the generated name of an anonymous caller identifies no agent.
-        if command.action.kind != .update || Authorship.isNamed(command.caller) { caller = command.caller }
+        if command.action.kind != .update || Authorship.isNamed(command.caller) { entry.caller = command.caller }
         if case .update(let update) = command.action, !needsAuthorization { return try self.update(update) }
         guard let (decision, namespace, target) = try evaluate(command.action) else { return .notFound }
         if case .delete(let delete) = command.action, let target, let expected = delete.expectedVersion,
@@ -103,7 +103,7 @@ extension ApplyContext {
         if case .store(let store) = command.action, let refusal = try refusal(ofSigning: store, isSent: true) {
             return refusal
         }
-        if case .store(let store) = command.action, let condition = options.titleCondition {
+        if case .store(let store) = command.action, let condition = entry.options.titleCondition {
             let holder = try titleHolder(store.namespace, store.title, at: store.at)
             guard condition.holds(for: holder) else { return holder.map { .versionConflict(current: $0) } ?? .notFound }
         }
@@ -124,20 +124,24 @@ extension ApplyContext {
     func evaluate(
         _ action: GovernedCommand.Action
     ) throws(StoreError) -> (decision: PolicyDecision, namespace: String, target: Memory?)? {
-        auth.isUndoing = isReverting
-        defer { auth.isUndoing = false }
+        try with(\.auth.isUndoing, isReverting) { () throws(StoreError) in try evaluatePolicies(for: action) }
+    }
+
+    private func evaluatePolicies(
+        for action: GovernedCommand.Action
+    ) throws(StoreError) -> (decision: PolicyDecision, namespace: String, target: Memory?)? {
         switch action {
         case .store(let store) where isReverting:
             return (try evaluate(recreating: store), store.namespace, nil)
         case .store(let store):
-            if let id = options.variant?.correctedID {
+            if let id = entry.options.variant?.correctedID {
                 guard let old = try visibleMemory(id: id)?.memory else { return nil }
                 return (try evaluate(superseding: old), old.namespace, old)
             }
             return (try evaluate(store, in: store.namespace, by: callerName), store.namespace, nil)
         case .delete(let delete):
             guard let memory = try visibleMemory(id: delete.id)?.memory else { return nil }
-            if options.variant?.archiveReason != nil {
+            if entry.options.variant?.archiveReason != nil {
                 return (try evaluate(bulkRemoving: memory, by: callerName), memory.namespace, memory)
             }
             return (try evaluate(removing: memory, by: callerName), memory.namespace, memory)
@@ -155,15 +159,15 @@ extension ApplyContext {
     func perform(_ action: GovernedCommand.Action, caller: String) throws(StoreError) -> Outcome {
         switch action {
         case .store(let command):
-            if let id = options.variant?.correctedID { return try store(command, superseding: id) }
+            if let id = entry.options.variant?.correctedID { return try store(command, superseding: id) }
             guard isReverting else { return try storeAndNotify(command, caller: caller) }
             let outcome = try recreate(command)
             if case .stored = outcome { try takeBackLinks(of: command.id, at: command.at) }
             return outcome
         case .delete(let command):
-            guard let reason = options.variant?.archiveReason else { return try delete(command) }
+            guard let reason = entry.options.variant?.archiveReason else { return try delete(command) }
             guard let row = try memory(id: command.id) else { return .notFound }
-            try archive(row, reason: reason, at: Timestamp.text(nanoseconds: entryTime), as: .archived)
+            try archive(row, reason: reason, at: Timestamp.text(nanoseconds: entry.time), as: .archived)
             return .archived(ids: [command.id], missing: [])
         case .promote(let command):
             return try promote(command)
@@ -180,7 +184,7 @@ extension ApplyContext {
         switch command.action {
         case .store(let store):
             payload = store.memory(version: 0).jsonObject
-            payload[TitleCondition.payloadKey] = options.titleCondition.map { .string($0.text) }
+            payload[TitleCondition.payloadKey] = entry.options.titleCondition.map { .string($0.text) }
             let lostCount = isReverting ? try lostLinks(of: store.id).count : 0
             if lostCount > 0 { payload[PendingRow.lostLinksKey] = .integer(Int64(lostCount)) }
         case .delete:
@@ -192,11 +196,11 @@ extension ApplyContext {
         case .update(let update):
             payload = update.jsonObject
         }
-        options.variant?.add(to: &payload)
+        entry.options.variant?.add(to: &payload)
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
-        if meta.has(.policyEnforcement) { options.write(to: &bytes) }
-        auth.permit.flatMap(PendingToken.init)?.write(to: &bytes)
+        if meta.has(.policyEnforcement) { entry.options.write(to: &bytes) }
+        entry.auth.permit.flatMap(PendingToken.init)?.write(to: &bytes)
         try insert(
             .pending,
             PendingRow(

@@ -69,7 +69,7 @@ public struct ImportRecordsCommand: CommandDefinition {
     private func count(
         for record: StoredRecord, over existing: StoredRecord?, _ writer: RecordWriter
     ) throws(StoreError) -> WritableKeyPath<MergeReport, Int> {
-        if let expiry = record.expiresNanoseconds, expiry <= writer.context.entryTime { return \.skipped }
+        if let expiry = record.expiresNanoseconds, expiry <= writer.context.entry.time { return \.skipped }
         guard let existing else { return \.created }
         var old = try writer.withContent(existing).content
         old.vectors = try writer.context.database.ownVectors(existing.version)

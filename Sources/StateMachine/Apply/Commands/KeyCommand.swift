@@ -63,8 +63,8 @@ public enum KeyCommand: CommandDefinition {
 extension ApplyContext {
     /// Whether the caller may change keys or signers. Once any key exists, this needs an access key or the shared API
     /// key from the node's configuration.
-    var mayManageKeys: Bool { keys.mode == .open || auth.permit != nil || usesSharedKey }
-    private var usesSharedKey: Bool { auth.credential?.kind == .shared }
+    var mayManageKeys: Bool { keys.mode == .open || entry.auth.permit != nil || usesSharedKey }
+    private var usesSharedKey: Bool { entry.auth.credential?.kind == .shared }
 
     fileprivate func changeKeys(_ command: KeyCommand) throws(StoreError) -> Outcome {
         guard mayManageKeys else { return .refused(.notAdmitted, detail: "") }
@@ -88,7 +88,7 @@ extension ApplyContext {
         case .revoke(let id):
             guard let key = keys.permits[id]?.key else { return .notFound }
             let hasOther = keys.permits.values.contains {
-                $0.id != id && $0.key.administersCluster && $0.key.isActive(at: entryTime)
+                $0.id != id && $0.key.administersCluster && $0.key.isActive(at: entry.time)
             }
             guard hasOther || usesSharedKey else {
                 return conflict("key \(id) is the last that can make others: rotate it, or make another first")
@@ -106,7 +106,7 @@ extension ApplyContext {
     private func conflict(_ text: String) -> Outcome { .refused(.keyConflict, detail: text) }
 
     private func isDuplicate(_ key: AccessKey) -> Bool {
-        guard let known = keys.permit(key.kind, hash: key.hash)?.key, known.isActive(at: entryTime) else {
+        guard let known = keys.permit(key.kind, hash: key.hash)?.key, known.isActive(at: entry.time) else {
             return false
         }
         return known.agentID.hasSameBytes(as: key.agentID) && known.limits == key.limits
@@ -116,7 +116,7 @@ extension ApplyContext {
     /// - Returns: nil when the key was added.
     private func add(_ requested: AccessKey) throws(StoreError) -> Outcome? {
         var key = requested
-        if let text = keys.providerConflict(with: key, at: entryTime) { return conflict(text) }
+        if let text = keys.providerConflict(with: key, at: entry.time) { return conflict(text) }
         // The newest provider decides, so their order must be that of the log, whatever the proposers' clocks say.
         if key.kind == .provider, let newest = keys.providers.first?.key.createdNanoseconds, newest < .max {
             key.createdNanoseconds = max(key.createdNanoseconds, newest + 1)
@@ -125,11 +125,11 @@ extension ApplyContext {
         if let known = keys.permits[key.id]?.key {
             // A certificate or a provider can be registered again. An expired or revoked secret or issuer
             // cannot, because it may have leaked.
-            guard known.kind != .secret, known.kind != .issuer, !known.isActive(at: entryTime) else {
+            guard known.kind != .secret, known.kind != .issuer, !known.isActive(at: entry.time) else {
                 return conflict("key \(key.id) exists already")
             }
         } else if keys.permits.count >= KeyCommand.keysMax {
-            guard let ended = keys.oldestInactive(at: entryTime) else {
+            guard let ended = keys.oldestInactive(at: entry.time) else {
                 return conflict("a cluster has at most \(KeyCommand.keysMax) keys: revoke one first")
             }
             try remove(.accessKeys, key: [.integer(ended.id.number)])
@@ -143,7 +143,7 @@ extension ApplyContext {
     private func retire(_ old: AccessKey, at nanoseconds: Int64?) throws(StoreError) {
         guard keys.permits[old.id] != nil else { return }
         var key = old
-        key.expiryNanoseconds = min(old.expiryNanoseconds, nanoseconds ?? entryTime)
+        key.expiryNanoseconds = min(old.expiryNanoseconds, nanoseconds ?? entry.time)
         key.isRevoked = nanoseconds == nil
         try save(key, as: key.isRevoked ? "revoked" : "replaced")
         try removeSubscriptionsOfInactiveKeys()

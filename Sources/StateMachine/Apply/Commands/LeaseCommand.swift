@@ -151,7 +151,7 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         guard let claim = try holder(of: condition) else { return .refused(.leaseEnded, detail: condition.description) }
         let isAllowed =
-            if let permit = auth.permit {
+            if let permit = entry.auth.permit {
                 claim.agent.hasSameBytes(as: callerName) || permit.may(.admin, in: claim.name)
             } else {
                 // Without an API key, agent names are unverified. Comparing them only catches mistakes, and needs both

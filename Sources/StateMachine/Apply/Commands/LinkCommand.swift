@@ -30,7 +30,7 @@ extension ApplyContext {
         }
         // Only a local command reopens an invalidated link. Peers resend their links, which must not undo a local
         // invalidation.
-        if origin == nil, try reopen(key, at: command.at) { return .linked(created: true) }
+        if entry.origin == nil, try reopen(key, at: command.at) { return .linked(created: true) }
         return .linked(
             created: try linkIfAbsent(
                 ImportedLink(key: key, createdAt: command.at, validFrom: command.at), at: command.at))

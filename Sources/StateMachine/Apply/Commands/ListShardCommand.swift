@@ -39,7 +39,7 @@ public struct ListShardCommand: CommandDefinition {
         if shard.name == fleet.shardName, known?.identity != shard.identity {
             // Shards may have versions that the former root gave out after its backup. The time in microseconds lies
             // above them, and the gap makes every shard take all settings again.
-            fleet.settingsVersion = max(fleet.settingsVersion + 1, UInt64(max(0, context.entryTime / 1_000)))
+            fleet.settingsVersion = max(fleet.settingsVersion + 1, UInt64(max(0, context.entry.time / 1_000)))
             try context.forgetSettingChanges()
         }
         fleet.list(listed)

@@ -79,9 +79,9 @@ extension ApplyContext {
         if let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
             return report.skip(memory, "its life ended at \(end)")
         }
-        if sameTitle == nil, auth.permit != nil {
+        if sameTitle == nil, entry.auth.permit != nil {
             // A title change is attributed to the importer, like a content change.
-            merged.metadata = Authorship.metadata(of: merged, over: existing, by: caller)
+            merged.metadata = Authorship.metadata(of: merged, over: existing, by: entry.caller)
         }
         var same = try sealed(merged, over: existing)
         same.updatedAt = existing.updatedAt

@@ -116,7 +116,7 @@ extension ApplyContext {
         do throws(MoveRefusal) { plan = try fleet.plan(moving: subtree, to: target, number: number) } catch {
             return refusal(error.message)
         }
-        try insert(.moves, [.unsigned(number), Move(plan: plan, startedNanoseconds: entryTime).stored])
+        try insert(.moves, [.unsigned(number), Move(plan: plan, startedNanoseconds: entry.time).stored])
         if number > Move.keptMax { try removeIfPresent(.moves, key: [.unsigned(number - Move.keptMax)]) }
         return .counted(Int(number))
     }
@@ -127,7 +127,7 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         guard var move = try database.move(number), move.state == .running else { return .counted(0) }
         move.state = problems.isEmpty ? .done : .aborted
-        (move.problems, move.warnings, move.endedNanoseconds) = (problems, warnings, entryTime)
+        (move.problems, move.warnings, move.endedNanoseconds) = (problems, warnings, entry.time)
         try update(.moves, [.unsigned(number), move.stored])
         var state = fleet
         state.map = newMap(move.plan) ?? fleet.map
@@ -137,7 +137,7 @@ extension ApplyContext {
 
     private func holds(expired: Bool = false) throws(StoreError) -> [(name: String, until: Int64)] {
         try rows("SELECT name, until FROM move_holds ORDER BY name", []) { (name: $0.text(0), until: $0.int64(1)) }
-            .filter { ($0.until <= entryTime) == expired }
+            .filter { ($0.until <= entry.time) == expired }
     }
 
     fileprivate func hold(_ name: String, until: Int64?) throws(StoreError) -> Outcome {

@@ -181,7 +181,7 @@ extension ApplyContext {
             part.isFinished = part.removedThrough == nil
             part.needsScrub = part.needsScrub || !part.isFinished
         } else {
-            for key in try firstStagedKeys() where stepBytes < MovePart.stepBytesMax {
+            for key in try firstStagedKeys() where entry.stepBytes < MovePart.stepBytesMax {
                 if part.move.phase == .dropping { try unstage(key) } else { try recordArrival(of: key) }
             }
             part.isFinished = try row("SELECT 1 FROM staged_items", []) { _ in true } == nil

@@ -38,11 +38,11 @@ extension ApplyContext {
             filter += " AND archived_at < ?2"
             values.append(.text(before))
         }
-        if let namespace = options.namespace {
+        if let namespace = entry.options.namespace {
             values.append(.text(try storedSpelling(namespace)))
             filter += " AND namespace = ?\(values.count)"
         }
-        if let own = auth.namespaces, options.namespace == nil, !isLaterStep {
+        if let own = entry.auth.namespaces, entry.options.namespace == nil, !isLaterStep {
             // The first step blocks all writes, so limit it to the key's namespaces instead of scanning every row. `?1`
             // is mentioned here because SQLite numbers a bare `?` one higher than the highest parameter before it.
             filter += " AND ?1 NOT NULL AND id IN (\(own.selecting("id", from: "archive")))"
@@ -59,7 +59,7 @@ extension ApplyContext {
             filter += " AND id > ?\(values.count - 2) AND +archived_at <= ?\(values.count - 1)"
             filter += " AND id NOT IN (SELECT id FROM changes WHERE number >= ?\(values.count)"
             filter += " AND kind <> \(ChangeKind.purged.rawValue))"
-        } else if options.step != nil {
+        } else if entry.options.step != nil {
             cursor.archivedAt = try database.text("SELECT coalesce(max(archived_at), '') FROM archive")
         }
         let found = try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values) { $0.text(0) }
@@ -75,9 +75,9 @@ extension ApplyContext {
             ids.append(id)
         }
         if fleet?.move?.phase == .frozen, let refusal = try refusal(ofProtected: ids) { return refusal }
-        if options.isDryRun, meta.has(.historyFixes) { return .matched(count: ids.count, ids: ids.firstMatches) }
+        if entry.options.isDryRun, meta.has(.historyFixes) { return .matched(count: ids.count, ids: ids.firstMatches) }
         var purged: [String] = []
-        for id in ids where !options.isDryRun && !isStepFull {
+        for id in ids where !entry.options.isDryRun && !isStepFull {
             cursor.id = id
             // The pages that hold the row's text are freed without being written, so the text costs nothing.
             countRemoval(of: nil)
@@ -85,7 +85,7 @@ extension ApplyContext {
             purged.append(id)
         }
         try removeText(fromOutcomesOf: purged)
-        if !options.isDryRun, purged.count < ids.count { return .unfinished(count: purged.count, cursor) }
+        if !entry.options.isDryRun, purged.count < ids.count { return .unfinished(count: purged.count, cursor) }
         guard found.count == laterRowsMax, let pageEnd = found.last else { return .counted(ids.count) }
         cursor.id = pageEnd
         return .unfinished(count: ids.count, cursor)

@@ -91,15 +91,13 @@ public struct PushCommand: CommandDefinition {
 
 extension ApplyContext {
     func push(_ command: PushCommand) throws(StoreError) -> Outcome {
-        let source = command.origin ?? command.storeID.map(Change.origin(ofStore:)) ?? command.sender
-        origin = source
-        defer { origin = nil }
+        entry.origin = command.origin ?? command.storeID.map(Change.origin(ofStore:)) ?? command.sender
         var report = PushReport()
         if meta.has(.mergeAndAuthFixes) {
             var merge = PeerMerge(command, in: self)
             report = try merge.run()
         } else {
-            try mergeByTitle(command, from: source, &report)
+            try mergeByTitle(command, &report)
         }
         for id in command.restores { try mergeRestore(id, &report) }
         for link in command.links { try mergeLink(link, at: command.at, &report) }

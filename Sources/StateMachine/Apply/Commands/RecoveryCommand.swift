@@ -135,7 +135,7 @@ public enum RecoveryCommand: CommandDefinition {
         recovery.knownVersion = fleet.settingsVersion
         // The time in microseconds lies above the versions of former roots, including those that no shard has reported.
         let highest = min(max(fleet.settingsVersion, fleet.recovery.replacedVersion), 1 << 62)
-        recovery.firstVersion = max(highest + versionGap, UInt64(max(0, context.entryTime / 1_000)))
+        recovery.firstVersion = max(highest + versionGap, UInt64(max(0, context.entry.time / 1_000)))
         (fleet.recovery, fleet.settingsVersion, fleet.unfinishedSettings) = (recovery, recovery.firstVersion, nil)
         (fleet.move, fleet.hasStrayRows, fleet.lastStrayItem) = (nil, true, nil)
         fleet.list(root)

@@ -36,7 +36,7 @@ public struct RememberCommand: CommandDefinition {
 
     /// - Returns: `stored`, `promoted` if the memory with this text would have expired, `queued`, or a refusal.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
-        context.caller = caller
+        context.entry.caller = caller
         if let reason = context.denialReason(forWritingIn: store.namespace) { return .denied(reason: reason) }
         let (known, freeTitle) = try context.lookUp(textAndDetailsOf: store)
         if let known { return try renew(known, in: context) }

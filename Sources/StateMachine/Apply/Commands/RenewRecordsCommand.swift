@@ -21,10 +21,10 @@ public struct RenewRecordsCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         var count = 0
         for version in versions {
-            guard let record = try context.database.record(version: version, at: context.entryTime),
+            guard let record = try context.database.record(version: version, at: context.entry.time),
                 let ttl = record.ttlNanoseconds, context.mayChange(record.space.namespace)
             else { continue }
-            let expiry = StoredRecord.expiry(of: ttl, from: context.entryTime)
+            let expiry = StoredRecord.expiry(of: ttl, from: context.entry.time)
             guard expiry > record.expiresNanoseconds ?? .max else { continue }
             try context.update(.recordExpiries, [.integer(version), .integer(expiry)])
             count += 1

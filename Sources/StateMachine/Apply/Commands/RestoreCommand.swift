@@ -51,7 +51,7 @@ extension ApplyContext {
         memory.version = version
         try revive(memory.id)
         try insert(memory, as: .restored)
-        if isReverting, !options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
+        if isReverting, !entry.options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
         try remove(.archive, key: [.text(memory.id)])
         try restoreLinks(of: memory.id, at: command.at)
         return .promoted(id: memory.id)

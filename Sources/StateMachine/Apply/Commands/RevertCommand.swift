@@ -54,11 +54,11 @@ extension ApplyContext {
     }
 
     /// Whether the current store, update or restore brings back a version exactly, with its tier and expiry.
-    var isReverting: Bool { options.revertedVersion != nil && meta.has(.historyFixes) }
+    var isReverting: Bool { entry.options.revertedVersion != nil && meta.has(.historyFixes) }
 
     /// Returns the version that is being brought back. The history may have dropped it during a wait for approval.
     func revertedState(of id: String) throws(StoreError) -> Memory? {
-        guard let version = options.revertedVersion else { return nil }
+        guard let version = entry.options.revertedVersion else { return nil }
         return try database.version(version, of: id)
     }
 
@@ -87,8 +87,8 @@ extension ApplyContext {
         let missing = RevertWrite.refuse(.refused(.versionMissing, detail: String(command.version)))
         guard let kept = try database.version(command.version, of: command.id), try canSee(kept) else { return missing }
         if meta.has(.historyFixes) {
-            options.revertedVersion = kept.version
-            options.explicitExpiryIDs = try hadExplicitExpiry(kept) ? [kept.id] : []
+            entry.options.revertedVersion = kept.version
+            entry.options.explicitExpiryIDs = try hadExplicitExpiry(kept) ? [kept.id] : []
         }
         let old = try withOwnSignatureOnly(placedOnThisShard(kept))
         if let live = try memory(id: command.id)?.memory {
@@ -141,7 +141,8 @@ extension ApplyContext {
     /// recalls have added to a default TTL.
     private func keepsLifetime(_ live: Memory, over old: Memory, at: String) throws(StoreError) -> Bool {
         if try isProtectedStandard(live) { return true }
-        guard let end = old.expiresAt, options.explicitExpiryIDs.isEmpty, live.expiresAfter(end), live.expiresAfter(at),
+        guard let end = old.expiresAt, entry.options.explicitExpiryIDs.isEmpty, live.expiresAfter(end),
+            live.expiresAfter(at),
             try !hasExplicitExpiry(id: live.id, expiry: live.expiresAt)
         else { return false }
         if live.expiresAt != nil {

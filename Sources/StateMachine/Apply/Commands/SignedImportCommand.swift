@@ -73,7 +73,7 @@ extension ApplyContext {
         else { return "there is no such link" }
         if try has(.linkSignatures, key: key.values) { return nil }
         let isOwn = MemorySignature.agent(ofSigner: signature.signer).hasSameBytes(as: callerName)
-        if let reason = auth.permit?.denialReason(for: isOwn ? .write : .admin, in: source.namespace) {
+        if let reason = entry.auth.permit?.denialReason(for: isOwn ? .write : .admin, in: source.namespace) {
             return reason
         }
         let message = MemorySignature.message(source: key.sourceID, target: key.targetID, relation: key.relation)

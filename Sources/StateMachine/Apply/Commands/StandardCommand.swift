@@ -103,11 +103,11 @@ extension ApplyContext {
         try bindStandard(command.namespace, to: memory.id, parent: parent, at: command.at)
         if meta.has(.policyEnforcement), wasOpen {
             try removeIfPresent(.policySetters, key: [.text(command.namespace)])
-            if let caller { try insert(.policySetters, [.text(command.namespace), .text(caller)]) }
+            if let caller = entry.caller { try insert(.policySetters, [.text(command.namespace), .text(caller)]) }
         }
         // Recording the parent makes its standard visible to this namespace's readers even after this key has ended, so
         // it needs the admin permission in the parent; read permission is not enough.
-        if let named = sent.parent, auth.permit?.may(.admin, in: named) ?? true {
+        if let named = sent.parent, entry.auth.permit?.may(.admin, in: named) ?? true {
             try recordNamedParent(named, of: command.namespace)
         }
         return .standardSet(id: memory.id, parent: parent)

@@ -86,7 +86,7 @@ extension ApplyContext {
         }
         guard hasPolicies || needsAuthorization else { return try store(command) }
         let author = MetadataFields(metadata: command.metadata).agentID
-        let agent = (meta.has(.policyEnforcement) ? caller ?? author : author ?? caller) ?? ""
+        let agent = (meta.has(.policyEnforcement) ? entry.caller ?? author : author ?? entry.caller) ?? ""
         switch try evaluate(command, in: command.namespace, by: agent) {
         case .allow: return try store(author == nil ? withCallerAsAuthor(command) : command)
         case .deny(let reason): return .denied(reason: reason)
@@ -101,7 +101,8 @@ extension ApplyContext {
     /// Sets the caller as the author if the namespace has a policy. A bulk store names no author, and a policy cannot
     /// protect a memory without one.
     private func withCallerAsAuthor(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
-        guard meta.has(.policyEnforcement), let caller, try !policies(over: sent.namespace).isEmpty else { return sent }
+        guard meta.has(.policyEnforcement), let caller = entry.caller, try !policies(over: sent.namespace).isEmpty
+        else { return sent }
         var command = sent
         var metadata = MetadataFields.object(sent.metadata) ?? JSONObject()
         metadata["agent_id"] = .string(caller)
@@ -128,19 +129,19 @@ extension ApplyContext {
         // A revert stores a deleted memory under its own id.
         if meta.has(.history) { try revive(memory.id) }
         try insert(memory)
-        if options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(memory) }
+        if entry.options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(memory) }
         return .stored(id: memory.id, version: memory.version, created: true)
     }
 
     private func store(_ command: StoreCommand, over existing: MemoryRow, isCopy: Bool) throws(StoreError) -> Outcome {
         var merged = merge(command, into: existing.memory)
         if meta.has(.policyEnforcement) { merged.expiresAt = try expiryAfterStore(command, over: existing.memory) }
-        if options.replacesRank {
+        if entry.options.replacesRank {
             merged.priority = command.priority
             merged.confidence = command.confidence
             merged.source = existing.memory.source
         }
-        let setsExpiry = options.hasExplicitExpiry(of: command.id)
+        let setsExpiry = entry.options.hasExplicitExpiry(of: command.id)
         if isCopy {
             try write(merged, over: existing)
         } else {
@@ -172,7 +173,7 @@ extension ApplyContext {
         }
         merged.version = version
         if meta.has(.policyEnforcement) {
-            let writer = caller ?? MetadataFields(metadata: command.metadata).agentID
+            let writer = entry.caller ?? MetadataFields(metadata: command.metadata).agentID
             merged.metadata = Authorship.metadata(of: merged, over: existing, by: writer)
         }
         // Writing an identical row, as a repeated import does, keeps `updated_at`, so that peers do not see a change.

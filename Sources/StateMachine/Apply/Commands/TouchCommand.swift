@@ -91,7 +91,7 @@ extension ApplyContext {
     private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
         guard meta.has(.mergeAndAuthFixes) else { return true }
         // A recall served below feature level 8 gives its touch no credential, so the caller's permissions are unknown.
-        if auth.credential == nil, keys.mode == .required { return false }
+        if entry.auth.credential == nil, keys.mode == .required { return false }
         guard needsAuthorization, let memory = try memory(id: id)?.memory else { return true }
         return try evaluate(effect: .promote, on: memory, by: callerName) == .allow
     }
@@ -101,7 +101,7 @@ extension ApplyContext {
         if after.priority != before.priority { return true }
         guard !after.expiresAt.hasSameBytes(as: before.expiresAt), let end = before.expiresAt.flatMap(Timestamp.parse)
         else { return false }
-        return end <= Timestamp.adding(seconds: FeedQuery.clockToleranceSeconds, to: max(logTime, entryTime))
+        return end <= Timestamp.adding(seconds: FeedQuery.clockToleranceSeconds, to: max(logTime, entry.time))
     }
 
     /// Records a promotion in the change stream. It is the only effect of a touch that federation peers are notified

@@ -27,7 +27,7 @@ extension ApplyContext {
         let relations = try rows(
             "SELECT relation FROM links WHERE source_id = ?1 AND target_id = ?2 ORDER BY relation",
             [.text(command.sourceID), .text(command.targetID)]
-        ) { $0.text(0) }.filter { options.relation?.hasSameBytes(as: $0) ?? true }
+        ) { $0.text(0) }.filter { entry.options.relation?.hasSameBytes(as: $0) ?? true }
         for relation in relations {
             _ = try unlink(LinkKey(sourceID: command.sourceID, targetID: command.targetID, relation: relation))
         }

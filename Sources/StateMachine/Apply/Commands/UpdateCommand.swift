@@ -133,7 +133,7 @@ extension ApplyContext {
         let isExact = isReverting ? try !isProtectedStandard(updated) : false
         if isExact {
             try applyRevertedFields(of: command, to: &updated)
-            isExpiryExplicit = !options.explicitExpiryIDs.isEmpty
+            isExpiryExplicit = !entry.options.explicitExpiryIDs.isEmpty
         } else if !isReverting, let expiry = command.expiresAt, try !echoesExpiry(command, of: existing.memory) {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
             if meta.has(.historyFixes) { isExpiryExplicit = true } else { try recordExplicitExpiry(updated) }
@@ -141,7 +141,7 @@ extension ApplyContext {
             tier == .long || updated.tier != existing.memory.tier
         {
             updated.expiresAt = try extendedExpiry(
-                of: existing.memory, requestedTier: tier, defaultExpiry: options.tierDefaultExpiry)
+                of: existing.memory, requestedTier: tier, defaultExpiry: entry.options.tierDefaultExpiry)
         }
         if !isExact, let metadata = command.metadata, signature?.keepsMetadata != true {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
@@ -149,7 +149,7 @@ extension ApplyContext {
                 meta.has(.changeStream) ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
         }
         if meta.has(.policyEnforcement) {
-            updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller)
+            updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: entry.caller)
         }
         return .updated(try finish(command, updated, over: existing, isExpiryExplicit: isExpiryExplicit))
     }
@@ -218,7 +218,7 @@ extension ApplyContext {
         guard meta.has(.changeStream), hasPolicies,
             !namespace.hasSameBytes(as: memory.namespace)
         else { return nil }
-        let author = caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""
+        let author = entry.caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""
         switch try evaluate(.store, in: namespace, caller: author, target: nil) {
         case .allow: return nil
         case .deny(let reason): return .denied(reason: reason)

@@ -105,7 +105,7 @@ private struct StepRunner {
     private mutating func firstRecord(in space: RecordSpace, descending: Bool) throws(StoreError) -> StoredRecord? {
         var (found, examined) = (StoredRecord?.none, examinedRows)
         let range = RecordRange(space, isPrefix: false)
-        try context.database.scanRecords(in: range, at: context.entryTime, descending: descending) { record, isLive in
+        try context.database.scanRecords(in: range, at: context.entry.time, descending: descending) { record, isLive in
             if isLive { found = record } else { examined += 1 }
             return !isLive && examined <= RecordLimits.examinedMax
         }
@@ -128,9 +128,9 @@ private struct StepRunner {
     /// Removes the first rows of each range, and leaves the others to a sweep, which hides them at once.
     private mutating func deleteAll(_ selection: RecordSelection) throws(StoreError) -> Outcome? {
         var deleted = 0
-        for range in selection.ranges(within: context.auth.permit?.namespaces(for: .write)) {
+        for range in selection.ranges(within: context.entry.auth.permit?.namespaces(for: .write)) {
             let count = try context.database.countRecords(
-                in: range, at: context.entryTime, limit: RecordLimits.examinedMax - examinedRows + 1)
+                in: range, at: context.entry.time, limit: RecordLimits.examinedMax - examinedRows + 1)
             examinedRows += count.rows
             guard examinedRows <= RecordLimits.examinedMax else { return tooLarge }
             deleted += count.live

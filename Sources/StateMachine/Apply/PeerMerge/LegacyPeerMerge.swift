@@ -1,9 +1,9 @@
 /// Merges a federation peer's memories, deletions and archivings at feature levels 3 to 7. It matches by title first,
 /// and a merge cannot be undone.
 extension ApplyContext {
-    func mergeByTitle(_ command: PushCommand, from source: String, _ report: inout PushReport) throws(StoreError) {
+    func mergeByTitle(_ command: PushCommand, _ report: inout PushReport) throws(StoreError) {
         for memory in command.memories {
-            try mergeMemory(memory.memory, from: source, isFetched: command.origin != nil, at: command.at, &report)
+            try mergeMemory(memory.memory, isFetched: command.origin != nil, at: command.at, &report)
         }
         for id in command.deletions {
             if let existing = try memory(id: localID(of: id)) {
@@ -19,7 +19,7 @@ extension ApplyContext {
 
     /// - Parameter isFetched: the row was pulled, so the peer has it now. A pushed row may already be outdated there.
     private func mergeMemory(
-        _ incoming: Memory, from source: String, isFetched: Bool, at: String, _ report: inout PushReport
+        _ incoming: Memory, isFetched: Bool, at: String, _ report: inout PushReport
     ) throws(StoreError) {
         // The sender may not have seen the local TTL, so an expiry time in the past must not expire the memory.
         let offered = incoming.withoutPastExpiry(at: at)
@@ -49,18 +49,14 @@ extension ApplyContext {
         if try hasTombstone(incoming.id) {
             // Send the deletion again to the peers that still have the memory.
             report.noop += 1
-            origin = nil
-            defer { origin = source }
-            return try record(.deleted, id: incoming.id)
+            return try with(\.origin, nil) { () throws(StoreError) in try record(.deleted, id: incoming.id) }
         }
         if let info = try database.archiveInfo(incoming.id) {
             guard Timestamp.isLater(incoming.updatedAt, than: info.time) else {
                 report.noop += 1
                 guard isFetched, info.shouldResend else { return }
                 // Send the archiving again to the peers where the memory is still live.
-                origin = nil
-                defer { origin = source }
-                return try record(.archived, id: incoming.id)
+                return try with(\.origin, nil) { () throws(StoreError) in try record(.archived, id: incoming.id) }
             }
             try remove(.archive, key: [.text(incoming.id)])
         }

@@ -200,10 +200,9 @@ struct PeerMerge {
 
     private mutating func write(_ memory: Memory, over live: MemoryRow, origin: String? = nil) throws(StoreError) {
         guard !memory.versioned(live.memory.version).hasSameBytes(as: live.memory) else { return }
-        let sender = context.origin
-        context.origin = origin ?? sender
-        defer { context.origin = sender }
-        try context.write(memory.versioned(context.version), over: live)
+        try context.with(\.origin, origin ?? context.entry.origin) { () throws(StoreError) in
+            try context.write(memory.versioned(context.version), over: live)
+        }
         report.changed += 1
     }
 
@@ -389,9 +388,8 @@ struct PeerMerge {
     private func record(
         _ kind: ChangeKind, id: String, namespace: String? = nil, detail: String? = nil, origin: String?
     ) throws(StoreError) {
-        let sender = context.origin
-        context.origin = origin
-        defer { context.origin = sender }
-        try context.record(kind, id: id, other: namespace, detail: detail)
+        try context.with(\.origin, origin) { () throws(StoreError) in
+            try context.record(kind, id: id, other: namespace, detail: detail)
+        }
     }
 }

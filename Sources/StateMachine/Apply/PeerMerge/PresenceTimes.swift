@@ -61,8 +61,8 @@ extension ApplyContext {
     func advancePresenceTime(of id: String) throws(StoreError) {
         let previous = try database.presenceTime(of: id)
         guard isFederated || previous != nil else { return }
-        let next = max(entryTime, previous.map { $0 < .max ? $0 + 1 : $0 } ?? entryTime)
-        try put(.presenceTimes, [.text(id), .integer(next), .optional(origin)])
+        let next = max(entry.time, previous.map { $0 < .max ? $0 + 1 : $0 } ?? entry.time)
+        try put(.presenceTimes, [.text(id), .integer(next), .optional(entry.origin)])
     }
 
     /// - Parameter sender: the ai-memory v0.6.3 node that deleted the id.
@@ -99,7 +99,7 @@ extension ApplyContext {
         guard try hasTombstone(incoming.id), let created = Timestamp.parse(incoming.createdAt) else { return false }
         return try row(
             "SELECT 1 FROM presence_times WHERE id = ?1 AND sender = ?2 AND at < ?3",
-            [.text(incoming.id), .optional(origin), .integer(created)]
+            [.text(incoming.id), .optional(entry.origin), .integer(created)]
         ) { _ in true } ?? false
     }
 }

@@ -76,10 +76,10 @@ extension ApplyContext {
         guard try database.presenceTime(of: id) != nil || isFederated else { return }
         let next = min(try database.standardTime(of: namespace) ?? 0, Int64.max - 1) + 1
         // A peer's change does not get its arrival time, which would hide changes that were made while it was in transit.
-        try setPresenceTime(PresenceTime(id: id, nanoseconds: origin == nil ? max(entryTime, next) : next))
+        try setPresenceTime(PresenceTime(id: id, nanoseconds: entry.origin == nil ? max(entry.time, next) : next))
         guard let former = try standard(of: namespace)?.memoryID else { return }
         let formerID = PresenceTime.id(ofFormerStandard: former, in: namespace)
-        try setPresenceTime(PresenceTime(id: formerID, nanoseconds: entryTime))
+        try setPresenceTime(PresenceTime(id: formerID, nanoseconds: entry.time))
     }
 
     /// Merges the standards that a peer has set or cleared. A change without a time always applies, as in v0.6.3.

@@ -158,7 +158,7 @@ extension ApplyContext {
             var writer = try RecordWriter(self, recordsChanges: false)
             try writer.remove(record)
             try writer.finish()
-            stepBytes += writer.removalCost
+            entry.stepBytes += writer.removalCost
         case .outcome:
             let found = try row(
                 "SELECT number, length(outcome) FROM sessions WHERE key = ?1 AND namespace = ?2",
@@ -183,7 +183,7 @@ extension ApplyContext {
     private func removeVersion(_ key: ItemKey) throws(StoreError) {
         for row in try database.historyRows(of: key) {
             let number = row.values[0].asInteger
-            stepBytes += RemovalStep.rowBytes + row.values[ChangeColumns.before].asBytes.count
+            entry.stepBytes += RemovalStep.rowBytes + row.values[ChangeColumns.before].asBytes.count
             try dropText(ofChange: number)
             if row.values[ChangeColumns.origin] == .text(Change.copied) {
                 if try number > database.integer("SELECT \(Table.streamStartSQL)") { changeCounters?.count -= 1 }
@@ -214,7 +214,7 @@ extension ApplyContext {
         }
         var last: ItemKey?
         for key in keys {
-            if stepBytes >= MovePart.stepBytesMax, mayEnd(before: key) { break }
+            if entry.stepBytes >= MovePart.stepBytesMax, mayEnd(before: key) { break }
             if key.kind.isOfMemory, !key.isVersion { try recordDeparture(of: key.id) }
             try removeRows(of: key)
             last = key
