@@ -118,7 +118,7 @@ extension Memory {
         memory.content = WrittenText.withPlainLineEnds(content)
         guard !Validation.sources.contains(source) else { return memory }
         var metadata = metadataObject
-        metadata["original_source"] = .string(source)
+        metadata[MetadataKey.originalSource] = .string(source)
         memory.metadata = metadata.text
         memory.source = "import"
         return memory

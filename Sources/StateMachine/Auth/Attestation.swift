@@ -14,7 +14,7 @@ extension Memory {
     fileprivate var isSealed: Bool { metadata.utf8.last == UInt8(ascii: " ") }
 
     fileprivate var signature: MemorySignature? {
-        metadata.mayHoldSignature ? MemorySignature(metadataObject[MemorySignature.metadataKey]) : nil
+        metadata.mayHoldSignature ? MemorySignature(metadataObject[MetadataKey.signature]) : nil
     }
 
     /// Carries over the seal of a stored row with the same signed text. Peers do not send seals, so an identical row
@@ -32,7 +32,7 @@ extension Memory {
         guard signature != nil || metadata.mayHoldSignature else { return self }
         var memory = self
         var object = metadataObject
-        object[MemorySignature.metadataKey] = signature?.json
+        object[MetadataKey.signature] = signature?.json
         memory.metadata = object.text
         return memory
     }
@@ -45,7 +45,7 @@ extension Memory {
 extension String {
     /// A cheap pre-check that avoids parsing most metadata.
     var mayHoldSignature: Bool {
-        utf8.count > 2 * Ed25519.signatureBytes && withCString { strstr($0, MemorySignature.metadataKey) != nil }
+        utf8.count > 2 * Ed25519.signatureBytes && withCString { strstr($0, MetadataKey.signature) != nil }
     }
 }
 
@@ -59,13 +59,13 @@ extension UpdateCommand {
             metadata.flatMap(MetadataFields.object) ?? JSONObject(), signature.json.objectValue ?? JSONObject()
         )
         if metadata == nil { value[Self.keepsMetadataKey] = true }
-        object[MemorySignature.metadataKey] = .object(value)
+        object[MetadataKey.signature] = .object(value)
         metadata = object.text
     }
 
     var signature: (value: MemorySignature, keepsMetadata: Bool)? {
         guard let metadata, metadata.mayHoldSignature,
-            let json = MetadataFields.object(metadata)?[MemorySignature.metadataKey]
+            let json = MetadataFields.object(metadata)?[MetadataKey.signature]
         else { return nil }
         return MemorySignature(json).map { ($0, json[Self.keepsMetadataKey] != nil) }
     }
@@ -92,10 +92,10 @@ extension ApplyContext {
         let earlier = old?.isSealed == true ? old?.signature : nil
         var isAttested = try signatureProblem(of: memory) == nil
         if !isAttested, let earlier, old?.signedMessage == memory.signedMessage {
-            metadata[MemorySignature.metadataKey] = earlier.json
+            metadata[MetadataKey.signature] = earlier.json
             isAttested = true
         } else if !isAttested, memory.signature == earlier {
-            metadata[MemorySignature.metadataKey] = nil
+            metadata[MetadataKey.signature] = nil
         }
         result.metadata = metadata.text + (isAttested ? " " : "")
         return result

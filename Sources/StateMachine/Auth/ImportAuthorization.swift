@@ -28,7 +28,7 @@ extension ApplyContext {
             return row
         }
         var metadata = row.metadataObject
-        metadata["agent_id"] = .string(permit.key.agentID)
+        metadata[MetadataKey.author] = .string(permit.key.agentID)
         row.metadata = metadata.text
         return row
     }
@@ -38,7 +38,7 @@ extension ApplyContext {
         let names: [String?] = [
             MetadataFields(metadata: row.metadata).agentID,
             // Check any value, including null, because it would replace the stored writer name.
-            row.metadataObject[Authorship.writerKey].map { $0.stringValue ?? $0.text },
+            row.metadataObject[MetadataKey.writer].map { $0.stringValue ?? $0.text },
         ]
         for case let name? in names where !permit.may(.admin, in: row.namespace) {
             if let reason = denialReason(forActingAs: name) { return reason }

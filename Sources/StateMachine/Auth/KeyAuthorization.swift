@@ -139,7 +139,7 @@ extension ApplyContext {
     func refusal(ofAdopting memory: Memory) -> Outcome? {
         guard entry.auth.permit != nil else { return nil }
         let isOwn = [callerName, StandardRow.owner].contains { Authorship.isSameAgent(memory.author, $0) }
-        let writer = memory.metadataObject[Authorship.writerKey]?.stringValue ?? callerName
+        let writer = memory.metadataObject[MetadataKey.writer]?.stringValue ?? callerName
         if isOwn, Authorship.isSameAgent(writer, callerName) { return nil }
         return .denied(
             reason: "memory \(memory.id), by somebody else, would become the standard: give an id, or delete it"

@@ -4,25 +4,16 @@ import JSON
 
 /// The tags and metadata by which a caller tells equal texts apart, such as those of two users.
 public struct FactDetails: Equatable, Sendable {
-    /// The members that Mneme sets, or that have an effect of their own.
-    private static let reservedKeys: Set = [
-        "agent_id", Authorship.writerKey, "imported_from_agent_id", "consolidated_from_agents", "derived_from",
-        "derived_title", "message_title", "original_source", "governance", "scope",
-    ]
-
     /// The caller's own members.
     public let metadata: JSONObject
     private let tags: Set<[UInt8]>
     private let scope: JSONValue?
 
     public init(metadata all: JSONObject, tags: [String]) {
-        let own = all.members.filter { member in
-            !Self.reservedKeys.contains(member.key) && !(member.key == "kind" && member.value == "entity")
-                && !["mined_", "mneme_"].contains { member.key.utf8.starts(with: $0.utf8) }
-        }
+        let own = all.members.filter { MetadataKey.isDetail($0.key, value: $0.value) }
         metadata = JSONObject(own.map { ($0.key, $0.value) })
         self.tags = Set(tags.map { Array($0.utf8) })
-        scope = all["scope"]
+        scope = all[MetadataKey.scope]
     }
 
     public init(_ memory: Memory) { self.init(metadata: memory.metadataObject, tags: memory.tags) }
@@ -36,10 +27,7 @@ public struct FactDetails: Equatable, Sendable {
 extension Memory {
     /// The details as feature level 13 compares them, or nil if there are none. Stored titles have their hash.
     fileprivate var hashedDetails: [UInt8]? {
-        let assigned = ["agent_id", "derived_title", Authorship.writerKey, MemorySignature.metadataKey]
-        let own = metadataObject.members.filter {
-            !assigned.contains($0.key) && !$0.key.utf8.starts(with: "mneme_".utf8)
-        }
+        let own = metadataObject.members.filter { MetadataKey.isHashedInTitle($0.key) }
         if own.isEmpty, tags.isEmpty { return nil }
         let sortedTags = tags.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
         return Array((JSONObject(own.map { ($0.key, $0.value) }).text + TagsText.encode(sortedTags)).utf8)

@@ -3,14 +3,11 @@
 import JSON
 
 extension Memory {
-    /// The metadata member that marks a remembered text which a second writer has repeated, pinned or promoted.
-    fileprivate static let sharedKey = "mneme_shared"
-
     /// Whether nobody else has written or confirmed the text. All anonymous callers count as one writer.
     func hasSoleWriter(_ agent: String) -> Bool {
         let fields = metadataObject
-        guard fields[Self.sharedKey] == nil else { return false }
-        return [author ?? "", fields[Authorship.writerKey]?.stringValue].compactMap { $0 }.allSatisfy { writer in
+        guard fields[MetadataKey.shared] == nil else { return false }
+        return [author ?? "", fields[MetadataKey.writer]?.stringValue].compactMap { $0 }.allSatisfy { writer in
             Authorship.isNamed(agent) ? Authorship.isSameAgent(writer, agent) : !Authorship.isNamed(writer)
         }
     }
@@ -30,12 +27,13 @@ extension ApplyContext {
     func noteSharing(of memory: inout Memory, over old: Memory, isConfirmed: Bool) {
         guard meta.has(.onlyWriterShortensLifetime), !isReverting else { return }
         let before = old.metadataObject
-        let isRemembered = before["derived_title"] != nil || old.title.hasSameBytes(as: old.content)
-        guard before[Memory.sharedKey] != nil || (isConfirmed && isRemembered && !old.hasSoleWriter(callerName)) else {
+        let isRemembered = before[MetadataKey.derivedTitle] != nil || old.title.hasSameBytes(as: old.content)
+        guard before[MetadataKey.shared] != nil || (isConfirmed && isRemembered && !old.hasSoleWriter(callerName))
+        else {
             return
         }
         var fields = memory.metadataObject
-        fields[Memory.sharedKey] = true
+        fields[MetadataKey.shared] = true
         memory.metadata = fields.text
     }
 

@@ -52,7 +52,7 @@ extension StoreReader {
         }
         entry["until"] = .string(written ?? Timestamp.text(nanoseconds: removedAt))
         if let part {
-            entry["conversation"] = part.metadataObject["mined_id"]
+            entry["conversation"] = part.metadataObject[MetadataKey.minedID]
             entry["since"] = .string(part.createdAt)
         }
         return .object(entry)

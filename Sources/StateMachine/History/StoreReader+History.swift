@@ -12,7 +12,7 @@ public struct MemoryVersion: Hashable, Sendable {
     /// The agent that wrote this state, if known.
     public var agentID: String? {
         if let change, change.agentID != nil || memory.createdAt != memory.updatedAt { return change.agentID }
-        return memory.metadataObject[Authorship.writerKey]?.stringValue ?? memory.author
+        return memory.metadataObject[MetadataKey.writer]?.stringValue ?? memory.author
     }
 }
 

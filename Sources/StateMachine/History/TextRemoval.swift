@@ -24,7 +24,7 @@ extension PendingRow {
         var object = MetadataFields.object(payload) ?? JSONObject()
         // The scope decides who may see the request.
         var metadata = JSONObject()
-        metadata["scope"] = object["metadata"]?["scope"]
+        metadata[MetadataKey.scope] = object["metadata"]?[MetadataKey.scope]
         for key in ["title", "content"] where object[key] != nil { object[key] = .string(Self.removedText) }
         if object["tags"] != nil { object["tags"] = .array([]) }
         if object["metadata"] != nil { object["metadata"] = .object(metadata) }

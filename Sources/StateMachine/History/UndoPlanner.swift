@@ -96,7 +96,9 @@ struct UndoPlanner {
     /// Returns a consolidated memory that would be left with no live text if its summary were deleted. Those that the
     /// agent created do not count.
     private func unrestoredSource(ofSummary id: String) throws(StoreError) -> String? {
-        guard let sources = try reader.memory(id: id)?.metadataObject["derived_from"]?.arrayValue else { return nil }
+        guard let sources = try reader.memory(id: id)?.metadataObject[MetadataKey.derivedFrom]?.arrayValue else {
+            return nil
+        }
         let consolidation = try writes(of: id).first?.change.version
         for source in sources.compactMap(\.stringValue) {
             guard let last = try reader.database.lastWrite(of: source), last.kind == .deleted,

@@ -24,15 +24,15 @@ extension Memory {
     public var metadataObject: JSONObject { Memory.object(metadata).objectValue ?? JSONObject() }
 
     /// Whether `mine` imported the text from a note or a conversation.
-    public var isMined: Bool { metadataObject["mined_from"] != nil }
+    public var isMined: Bool { metadataObject[MetadataKey.minedFrom] != nil }
 
     /// When the text was last stated. For a mined text, that is its own date and not that of the import.
     public var statedAt: String { Self.statedAt(created: createdAt, updated: updatedAt, metadata: metadataObject) }
 
     /// Like `statedAt`, for the fields of a response.
     public static func statedAt(created: String, updated: String, metadata: JSONObject) -> String {
-        guard metadata["mined_from"] == nil else { return created }
-        guard let kept = metadata[dateKey], kept["at"]?.stringValue == updated else { return updated }
+        guard metadata[MetadataKey.minedFrom] == nil else { return created }
+        guard let kept = metadata[MetadataKey.stated], kept["at"]?.stringValue == updated else { return updated }
         return kept["stated_at"]?.stringValue ?? updated
     }
 
@@ -45,15 +45,12 @@ extension Memory {
         return String(Timestamp.text(nanoseconds: local).prefix(10))
     }
 
-    /// The metadata member that keeps a date across an update. It counts while `at` equals `updated_at`.
-    private static let dateKey = "mneme_stated"
-
     /// Keeps the date of a remembered text that has not changed, which would otherwise seem to replace newer facts.
     mutating func keepDate(of old: Memory) {
         guard content.hasSameBytes(as: old.content) else { return }
         var fields = metadataObject
-        guard fields["derived_title"] != nil else { return }
-        fields[Self.dateKey] = ["at": .string(updatedAt), "stated_at": .string(old.statedAt)]
+        guard fields[MetadataKey.derivedTitle] != nil else { return }
+        fields[MetadataKey.stated] = ["at": .string(updatedAt), "stated_at": .string(old.statedAt)]
         metadata = fields.text
     }
 

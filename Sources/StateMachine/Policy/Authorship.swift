@@ -2,9 +2,6 @@ import JSON
 
 /// Keeps a memory's author, last writer and kind correct when it is overwritten or consolidated.
 enum Authorship {
-    /// The metadata key that names the writer of the current text, if that is not the author.
-    static let writerKey = "updated_by"
-
     /// Whether the agent id is a real name. An anonymous caller gets a new id for each request, and so owns nothing.
     static func isNamed(_ agent: String) -> Bool { !agent.isEmpty && !agent.utf8.starts(with: "anonymous:req-".utf8) }
 
@@ -34,17 +31,19 @@ enum Authorship {
         let before = old.metadataObject
         let sent = new.metadataObject
         var after = sent
-        if before["kind"]?.stringValue == EntityRow.kind, sent["kind"] == nil { after["kind"] = before["kind"] }
+        if before[MetadataKey.kind]?.stringValue == EntityRow.kind, sent[MetadataKey.kind] == nil {
+            after[MetadataKey.kind] = before[MetadataKey.kind]
+        }
         if new.content.hasSameBytes(as: old.content), new.title.hasSameBytes(as: old.title) {
-            after[writerKey] = sent[writerKey] ?? before[writerKey]
-        } else if let writer, let author = before["agent_id"]?.stringValue, isNamed(author) || isNamed(writer) {
+            after[MetadataKey.writer] = sent[MetadataKey.writer] ?? before[MetadataKey.writer]
+        } else if let writer, let author = before[MetadataKey.author]?.stringValue, isNamed(author) || isNamed(writer) {
             if !author.hasSameBytes(as: writer) {
-                after[writerKey] = .string(writer)
-            } else if sent[writerKey] == before[writerKey] {
-                after[writerKey] = nil
+                after[MetadataKey.writer] = .string(writer)
+            } else if sent[MetadataKey.writer] == before[MetadataKey.writer] {
+                after[MetadataKey.writer] = nil
             }
-        } else if before[writerKey] != nil, sent[writerKey] == before[writerKey] {
-            after[writerKey] = "anonymous"
+        } else if before[MetadataKey.writer] != nil, sent[MetadataKey.writer] == before[MetadataKey.writer] {
+            after[MetadataKey.writer] = "anonymous"
         }
         return after == sent ? new.metadata : after.text
     }
@@ -54,8 +53,8 @@ enum Authorship {
     static func metadata(ofSummary summary: Memory, of sources: [Memory]) -> String {
         var merged = summary.metadataObject
         let scopes = sources.map { RowScope.number(MetadataFields(metadata: $0.metadata).scope) }
-        if merged["scope"] != nil, let narrowest = scopes.map({ $0 == RowScope.other ? 0 : $0 }).min() {
-            merged["scope"] = .string(RowScope.names[Int(narrowest)])
+        if merged[MetadataKey.scope] != nil, let narrowest = scopes.map({ $0 == RowScope.other ? 0 : $0 }).min() {
+            merged[MetadataKey.scope] = .string(RowScope.names[Int(narrowest)])
         }
         let objects = sources.map(\.metadataObject)
         func gather(_ key: String, adding more: [JSONValue]) {
@@ -63,9 +62,9 @@ enum Authorship {
             let all: [JSONValue] = ([merged] + objects).flatMap { $0[key]?.arrayValue ?? [] } + more
             if !all.isEmpty { merged[key] = .array(all.filter { seen.insert($0.encoded()).inserted }) }
         }
-        gather("derived_from", adding: [])
-        gather("consolidated_from_agents", adding: objects.compactMap { $0[writerKey] })
-        merged[writerKey] = nil
+        gather(MetadataKey.derivedFrom, adding: [])
+        gather(MetadataKey.sourceAuthors, adding: objects.compactMap { $0[MetadataKey.writer] })
+        merged[MetadataKey.writer] = nil
         return merged.text
     }
 }
@@ -78,7 +77,6 @@ extension Memory {
 /// Agent-to-agent messages, which are stored as memories in the recipient's inbox namespace.
 public enum MessageRow {
     private static let prefix = "_messages/"
-    private static let subjectKey = "message_title"
     /// The subject is cut to this length, so that the title stays valid after the id is appended.
     private static let subjectScalarsMax = 380
     static let isNotMessageSQL = "memories.namespace NOT GLOB '\(prefix)*'"
@@ -93,7 +91,7 @@ public enum MessageRow {
     static func withUniqueTitle(_ command: StoreCommand) -> StoreCommand {
         var message = command
         var metadata = MetadataFields.object(command.metadata) ?? JSONObject()
-        metadata[subjectKey] = .string(command.title)
+        metadata[MetadataKey.messageTitle] = .string(command.title)
         message.metadata = metadata.text
         message.title = "\(String(command.title.unicodeScalars.prefix(subjectScalarsMax))) (\(command.id))"
         return message
@@ -102,7 +100,7 @@ public enum MessageRow {
     /// Returns the message with the original title that its sender gave it.
     @Sendable public static func asSent(_ memory: Memory) -> Memory {
         var message = memory
-        message.title = memory.metadataObject[subjectKey]?.stringValue ?? memory.title
+        message.title = memory.metadataObject[MetadataKey.messageTitle]?.stringValue ?? memory.title
         return message
     }
 }

@@ -20,7 +20,7 @@ public struct BoundPolicy: Sendable {
 
     /// - Returns: nil if the standard holds no valid policy.
     init?(name: String, standard: Memory?) {
-        guard let standard, let value = standard.metadataObject["governance"] else { return nil }
+        guard let standard, let value = standard.metadataObject[MetadataKey.governance] else { return nil }
         // A standard can have any metadata, which need not be a policy.
         do throws(GovernancePolicy.ParseError) { rules = try GovernancePolicy(value) } catch { return nil }
         self.name = name

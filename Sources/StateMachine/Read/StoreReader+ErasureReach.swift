@@ -40,7 +40,7 @@ extension StoreReader {
     private func derivations() throws(StoreError) -> [String: [String]] {
         var children: [String: [String]] = [:]
         func add(_ id: String, metadata: String) {
-            let sources = MetadataFields.object(metadata)?["derived_from"]?.arrayValue ?? []
+            let sources = MetadataFields.object(metadata)?[MetadataKey.derivedFrom]?.arrayValue ?? []
             for source in sources.compactMap(\.stringValue) { children[source, default: []].append(id) }
         }
         let relations = "('\(SuccessorChains.relation)', 'derived_from')"

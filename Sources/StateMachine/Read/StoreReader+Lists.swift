@@ -143,7 +143,8 @@ extension StoreReader {
         let found = try memories(page).map { memory in
             let metadata = memory.metadataObject
             return AgentRegistration(
-                agentID: metadata["agent_id"]?.stringValue ?? "", agentType: metadata["agent_type"]?.stringValue ?? "",
+                agentID: metadata[MetadataKey.author]?.stringValue ?? "",
+                agentType: metadata["agent_type"]?.stringValue ?? "",
                 capabilities: metadata["capabilities"]?.arrayValue?.compactMap(\.stringValue) ?? [],
                 registeredAt: metadata["registered_at"]?.stringValue ?? "",
                 lastSeenAt: metadata["last_seen_at"]?.stringValue ?? "")

@@ -61,8 +61,8 @@ struct MetadataFields: Hashable {
             return
         }
         let object = MetadataFields.object(metadata)
-        agentID = object?["agent_id"].flatMap(MetadataFields.comparable)
-        scope = object?["scope"].flatMap(MetadataFields.comparable) ?? "private"
+        agentID = object?[MetadataKey.author].flatMap(MetadataFields.comparable)
+        scope = object?[MetadataKey.scope].flatMap(MetadataFields.comparable) ?? "private"
     }
 
     /// Reads the usual metadata, which is only an `agent_id` in printable ASCII without escapes. Each node reads a
@@ -101,10 +101,10 @@ struct MetadataFields: Hashable {
 
     /// Returns the incoming metadata with the existing `agent_id`, because the author is immutable once stored.
     static func keepingAgent(of existing: String, in incoming: String) -> String {
-        guard let agent = object(existing)?["agent_id"], !agent.isNull else { return incoming }
+        guard let agent = object(existing)?[MetadataKey.author], !agent.isNull else { return incoming }
         var merged = object(incoming) ?? JSONObject()
-        if let same = merged["agent_id"], same.text.hasSameBytes(as: agent.text) { return incoming }
-        merged["agent_id"] = agent
+        if let same = merged[MetadataKey.author], same.text.hasSameBytes(as: agent.text) { return incoming }
+        merged[MetadataKey.author] = agent
         return JSONValue.object(merged).text
     }
 }
@@ -113,10 +113,10 @@ extension MetadataFields {
     /// Returns the incoming metadata with the existing `governance` policy, unless it has that key itself. A policy
     /// must be removed explicitly, not as a side effect of storing the memory again.
     static func keepingPolicy(of existing: String, in incoming: String) -> String {
-        guard let policy = object(existing)?["governance"], !policy.isNull else { return incoming }
+        guard let policy = object(existing)?[MetadataKey.governance], !policy.isNull else { return incoming }
         var merged = object(incoming) ?? JSONObject()
-        guard merged["governance"] == nil else { return incoming }
-        merged["governance"] = policy
+        guard merged[MetadataKey.governance] == nil else { return incoming }
+        merged[MetadataKey.governance] = policy
         return JSONValue.object(merged).text
     }
 }

@@ -5,8 +5,6 @@ import JSON
 /// A title that is not the complete text ends with a hash of the text, so that different texts get different titles.
 public struct DerivedTitle: Sendable {
     private static let bytesMax = 80
-    /// The metadata member that holds `hash`. It identifies a derived title after the content has been edited.
-    private static let metadataKey = "derived_title"
 
     /// Twelve hexadecimal digits that identify the text.
     public let hash: String
@@ -34,7 +32,7 @@ public struct DerivedTitle: Sendable {
     /// Like `isTitle(of:)`, for the fields of a response.
     public static func isTitle(_ title: String, of content: String, metadata: JSONObject) -> Bool {
         if DerivedTitle(of: content).matches(title) { return true }
-        guard let hash = metadata[metadataKey]?.stringValue else { return false }
+        guard let hash = metadata[MetadataKey.derivedTitle]?.stringValue else { return false }
         let unnumbered = title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
         let bare = unnumbered.replacing(/\s#[0-9a-f]{12}$/, with: "")
         return unnumbered.hasSuffix(" #" + hash) || bare.hasSuffix(" #" + hash)
@@ -45,7 +43,7 @@ public struct DerivedTitle: Sendable {
     static func assign(to input: inout CreateInput) {
         let title = DerivedTitle(of: input.content)
         input.title = title.text
-        input.metadata = input.metadata.adding(metadataKey, .string(title.hash))
+        input.metadata = input.metadata.adding(MetadataKey.derivedTitle, .string(title.hash))
     }
 
     /// Whether `title` is this title, possibly with a suffix that makes it unique.

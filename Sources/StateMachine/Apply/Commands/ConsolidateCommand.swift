@@ -151,7 +151,7 @@ enum Consolidation {
         var merged = JSONObject()
         var authors: [String] = []
         for source in sources {
-            for member in source.metadataObject.members where member.key != "agent_id" {
+            for member in source.metadataObject.members where member.key != MetadataKey.author {
                 merged[member.key] = member.value
             }
             if let author = MetadataFields(metadata: source.metadata).agentID,
@@ -160,9 +160,9 @@ enum Consolidation {
                 authors.append(author)
             }
         }
-        merged["derived_from"] = .array(command.ids.map { .string($0) })
-        merged["agent_id"] = .string(command.agentID)
-        if !authors.isEmpty { merged["consolidated_from_agents"] = .array(authors.map { .string($0) }) }
+        merged[MetadataKey.derivedFrom] = .array(command.ids.map { .string($0) })
+        merged[MetadataKey.author] = .string(command.agentID)
+        if !authors.isEmpty { merged[MetadataKey.sourceAuthors] = .array(authors.map { .string($0) }) }
         return merged.text
     }
 }

@@ -95,7 +95,7 @@ extension ApplyContext {
     private func withFindableTitle(_ correction: StoreCommand) throws(StoreError) -> StoreCommand {
         var store = correction.withoutIDInTitle
         guard meta.has(.detailsSeparateFacts), store != correction, !correction.metadata.mayHoldSignature,
-            MetadataFields.object(correction.metadata)?["derived_title"] != nil,
+            MetadataFields.object(correction.metadata)?[MetadataKey.derivedTitle] != nil,
             let title = try lookUp(textAndDetailsOf: store).freeTitle
         else { return correction }
         store.title = title
@@ -106,13 +106,13 @@ extension ApplyContext {
     /// - Returns: nil if there is none, or if it cannot take the correction's other fields.
     private func merge(_ correction: StoreCommand, superseding id: String) throws(StoreError) -> Outcome? {
         guard meta.has(.historyFixes), let sent = MetadataFields.object(correction.metadata),
-            sent["derived_title"] != nil
+            sent[MetadataKey.derivedTitle] != nil
         else { return nil }
         guard let known = try memory(reusedBy: correction.withoutIDInTitle, of: id), !known.id.hasSameBytes(as: id),
-            known.metadataObject["scope"] == sent["scope"], !correction.metadata.mayHoldSignature
+            known.metadataObject[MetadataKey.scope] == sent[MetadataKey.scope], !correction.metadata.mayHoldSignature
         else { return nil }
         var metadata = known.metadataObject
-        for member in sent.members where member.key != "agent_id" {
+        for member in sent.members where member.key != MetadataKey.author {
             guard metadata[member.key] ?? member.value == member.value else { return nil }
             metadata[member.key] = member.value
         }

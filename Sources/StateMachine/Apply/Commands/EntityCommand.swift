@@ -52,7 +52,7 @@ extension ApplyContext {
     func registerEntity(_ command: EntityCommand) throws(StoreError) -> Outcome {
         try freeTitle(command.namespace, command.name, at: command.at)
         let existing = try memory(equivalentTo: command.namespace, command.name)?.memory
-        if let existing, existing.metadataObject["kind"]?.stringValue != EntityRow.kind {
+        if let existing, existing.metadataObject[MetadataKey.kind]?.stringValue != EntityRow.kind {
             // A memory with aliases is still an entity, even if its metadata was overwritten.
             guard meta.has(.policyEnforcement), try !aliases(of: existing.id).isEmpty else {
                 return .refused(.notAnEntity, detail: existing.id)

@@ -52,7 +52,7 @@ extension ApplyContext {
                 guard let memory = try memory(row: number)?.memory, try canSee(memory),
                     tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
                 else { continue }
-                if try isProtectedStandard(memory), memory.metadataObject["governance"] != nil { continue }
+                if try isProtectedStandard(memory), memory.metadataObject[MetadataKey.governance] != nil { continue }
                 if needsAuthorization, let refusal = try evaluate(bulkRemoving: memory, by: callerName).refusal {
                     return refusal
                 }

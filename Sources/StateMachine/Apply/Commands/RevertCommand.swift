@@ -156,7 +156,7 @@ extension ApplyContext {
     /// Removes a signature that the caller could not send itself, because a revert is the caller's own write.
     private func withOwnSignatureOnly(_ memory: Memory) throws(StoreError) -> Memory {
         var metadata = memory.metadataObject
-        if try denialReason(forSignatureOf: memory) != nil { metadata[MemorySignature.metadataKey] = nil }
+        if try denialReason(forSignatureOf: memory) != nil { metadata[MetadataKey.signature] = nil }
         var result = memory
         result.metadata = metadata.text
         return result

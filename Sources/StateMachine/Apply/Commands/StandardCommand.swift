@@ -59,7 +59,9 @@ extension ApplyContext {
         var command = sent
         command.memoryID = sent.memoryID ?? existing.memoryID
         command.parent = sent.parent ?? existing.parent
-        if sent.policy == nil, let id = sent.memoryID, try memory(id: id)?.memory.metadataObject["governance"] == nil {
+        if sent.policy == nil, let id = sent.memoryID,
+            try memory(id: id)?.memory.metadataObject[MetadataKey.governance] == nil
+        {
             command.policy = try policy(of: sent.namespace)?.rules.json.text
         }
         return command
@@ -166,7 +168,7 @@ extension ApplyContext {
             throw StoreError(doing: "apply index \(index)", message: "its policy is not valid JSON: \(error)")
         }
         var merged = MetadataFields.object(text) ?? JSONObject()
-        merged["governance"] = policy
+        merged[MetadataKey.governance] = policy
         return merged.text
     }
 }

@@ -105,7 +105,7 @@ extension ApplyContext {
         else { return sent }
         var command = sent
         var metadata = MetadataFields.object(sent.metadata) ?? JSONObject()
-        metadata["agent_id"] = .string(caller)
+        metadata[MetadataKey.author] = .string(caller)
         command.metadata = metadata.text
         return command.metadata.utf8.count <= ApplyLimits.metadataBytesMax ? command : sent
     }

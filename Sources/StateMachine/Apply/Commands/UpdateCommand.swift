@@ -91,7 +91,7 @@ public struct UpdateCommand: CommandDefinition {
         object["expires_at"] = expiresAt.map { $0.isEmpty ? .null : .string($0) }
         object["signature"] = signature?.value.json
         if signature?.keepsMetadata != true, var fields = metadata.flatMap(MetadataFields.object) {
-            fields[MemorySignature.metadataKey] = nil
+            fields[MetadataKey.signature] = nil
             object["metadata"] = .object(fields)
         }
         return object

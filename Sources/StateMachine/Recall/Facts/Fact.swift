@@ -88,6 +88,7 @@ struct Fact {
 
 extension Memory {
     fileprivate var wasStoredWithoutTitle: Bool {
-        title.hasPrefix(content) || metadataObject["derived_title"] != nil || title.dropLast(12).hasSuffix("… #")
+        title.hasPrefix(content) || metadataObject[MetadataKey.derivedTitle] != nil
+            || title.dropLast(12).hasSuffix("… #")
     }
 }

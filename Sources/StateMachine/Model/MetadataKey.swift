@@ -1,0 +1,66 @@
+import JSON
+
+/// The members of a memory's metadata that Mneme sets or interprets. They are stored formats, so none can be renamed.
+///
+/// A level names the first feature level at which apply writes the member. A new member takes the prefix `mneme_`,
+/// which keeps it out of the comparison of facts.
+public enum MetadataKey {
+    // MARK: From ai-memory v0.6.3, at every level
+
+    /// The agent that first stored the memory.
+    static let author = "agent_id"
+    /// The memory's visibility. It is `private` if this is absent.
+    static let scope = "scope"
+    /// The policy of a namespace's standard.
+    static let governance = "governance"
+    /// Marks a registered entity, with the value `entity`. Other values belong to the caller.
+    static let kind = "kind"
+    /// The ids of the memories that a summary replaced.
+    static let derivedFrom = "derived_from"
+    /// The authors and writers of those memories.
+    static let sourceAuthors = "consolidated_from_agents"
+
+    // MARK: Written by apply
+
+    /// The writer of the current text, if that is not the author. Level 4.
+    static let writer = "updated_by"
+    /// The subject of a message whose title had to be made unique. Level 4.
+    static let messageTitle = "message_title"
+    /// A `MemorySignature`. Apply marks a verified one with a space after the metadata's JSON text. Level 5.
+    static let signature = MemorySignature.metadataKey
+    /// Keeps the date of a text across an update. It counts while its `at` equals `updated_at`. Level 13.
+    static let stated = "mneme_stated"
+    /// Marks a remembered text that a second writer has repeated, pinned or promoted. Level 14.
+    static let shared = "mneme_shared"
+
+    // MARK: Written before the command is proposed, at any level
+
+    /// The hash of the text from which the title was derived. It identifies such a title after an edit.
+    public static let derivedTitle = "derived_title"
+    /// The `source` of a memory, where v0.6.3 would reject it.
+    public static let originalSource = "original_source"
+    /// The author that an import replaced with the importing agent.
+    static let importedAuthor = "imported_from_agent_id"
+    /// The format from which `mneme mine` read the text.
+    static let minedFrom = "mined_from"
+    /// The conversation or note that has the text. Only the miner reads the other members with this prefix.
+    static let minedID = "mined_id"
+
+    // MARK: Comparison of facts
+
+    private static let reserved: Set = [
+        author, scope, governance, derivedFrom, sourceAuthors, writer, messageTitle, derivedTitle, originalSource,
+        importedAuthor,
+    ]
+
+    /// Whether a member is the caller's own, and so tells two facts with the same text apart. Level 14.
+    static func isDetail(_ key: String, value: JSONValue) -> Bool {
+        if key == kind { return value != .string(EntityRow.kind) }
+        return !reserved.contains(key) && !["mined_", "mneme_"].contains { key.utf8.starts(with: $0.utf8) }
+    }
+
+    /// Whether a member counts for the hash at the end of a fact's title. Level 13.
+    static func isHashedInTitle(_ key: String) -> Bool {
+        ![author, derivedTitle, writer].contains(key) && !key.utf8.starts(with: "mneme_".utf8)
+    }
+}
