@@ -6,7 +6,7 @@ import Testing
 @Suite struct CapacityTests {
     @Test func `a raised limit keeps outcomes that were evicted before, also after a restart`() throws {
         var options = StoreOptions()
-        options.outcomeRowsMax = 5
+        options.apply.outcomeRowsMax = 5
         let test = try TestStore(options: options)
         try test.raise(to: FeatureLevel.max)
         func write(_ key: String, at seconds: Int64 = 0) throws -> Outcome {

@@ -61,8 +61,8 @@ import struct RaftCore.SplitMix64
     /// Small limits, so that sessions are both expired and evicted.
     static var options: StoreOptions {
         var options = StoreOptions()
-        options.outcomeTTLSeconds = 120
-        options.outcomeRowsMax = 6
+        options.apply.outcomeTTLSeconds = 120
+        options.apply.outcomeRowsMax = 6
         return options
     }
 

@@ -15,7 +15,7 @@ import struct RaftCore.SplitMix64
     init() throws {
         var options = StoreOptions()
         // The rows that a test starts with must be in the full-text index, not in its tail.
-        options.textTailEntriesMax = 100
+        options.apply.textTailEntriesMax = 100
         test = try TestStore(options: options)
         try test.raise(to: FeatureLevel.externalVectors)
         while try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500))) != .counted(0) {}

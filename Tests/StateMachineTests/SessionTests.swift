@@ -37,7 +37,7 @@ import Testing
 
     @Test func `outcomes expire by logged time, never by a clock`() throws {
         var options = StoreOptions()
-        options.outcomeTTLSeconds = 100
+        options.apply.outcomeTTLSeconds = 100
         let test = try TestStore(options: options)
         func set(_ value: UInt8, at seconds: Int64) throws -> Outcome {
             try test.apply(.setRegister(SetRegisterCommand(key: "r", value: [value])), at: seconds, key: "k")
@@ -50,7 +50,7 @@ import Testing
 
     @Test func `expired keys count as absent before they are cleaned up`() throws {
         var options = StoreOptions()
-        options.outcomeTTLSeconds = 100
+        options.apply.outcomeTTLSeconds = 100
         let test = try TestStore(options: options)
         for number in 0..<60 {
             try test.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), at: 0, key: "k\(number)")
@@ -66,7 +66,7 @@ import Testing
 
     @Test func `stored outcomes are bounded in rows and bytes, and the oldest are evicted first`() throws {
         var options = StoreOptions()
-        options.outcomeRowsMax = 5
+        options.apply.outcomeRowsMax = 5
         let rows = try TestStore(options: options)
         for number in 0..<9 {
             try rows.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), key: "k\(number)")
@@ -78,8 +78,8 @@ import Testing
             try rows.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), key: "k3")
                 == .registerSet(version: 11))
 
-        options.outcomeRowsMax = 1_000
-        options.outcomeBytesMax = 4_000
+        options.apply.outcomeRowsMax = 1_000
+        options.apply.outcomeBytesMax = 4_000
         let bytes = try TestStore(options: options)
         for number in 0..<20 {
             let content = String(repeating: "x", count: 900)
@@ -98,7 +98,7 @@ import Testing
         let test = try TestStore()
         test.store.close()
         var options = StoreOptions()
-        options.outcomeTTLSeconds = 5
+        options.apply.outcomeTTLSeconds = 5
         let error = #expect(throws: StoreError.self) {
             try MemoryStore.open(directory: test.directory.path, options: options)
         }

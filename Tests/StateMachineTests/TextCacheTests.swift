@@ -45,7 +45,7 @@ import struct RaftCore.SplitMix64
         var options = StoreOptions()
         options.loadsTextsInBackground = loadsInBackground
         options.textCacheBytes = cacheBytes
-        options.textTailEntriesMax = cacheBytes == 0 ? 0 : 30
+        options.apply.textTailEntriesMax = cacheBytes == 0 ? 0 : 30
         let test = try TestStore(options: options)
         try test.raise(to: FeatureLevel.max)
         // Only a store that has had many rows scans texts.

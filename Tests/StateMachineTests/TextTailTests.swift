@@ -14,7 +14,7 @@ import struct RaftCore.SplitMix64
 
     private static func store(entriesMax: Int = 2_048, level: UInt16 = FeatureLevel.max) throws -> TestStore {
         var options = StoreOptions()
-        options.textTailEntriesMax = entriesMax
+        options.apply.textTailEntriesMax = entriesMax
         options.textCacheBytes = 0
         let test = try TestStore(options: options)
         try test.raise(to: level)

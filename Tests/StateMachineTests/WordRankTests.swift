@@ -26,7 +26,7 @@ import Testing
             .init(forms: ["한국"], weight: 4),
         ]
         try test.read { reader throws(StoreError) in
-            let scorer = reader.database.wordRank
+            let scorer = reader.connection.wordRank
             var ranks: [Int64: Double] = [:]
             try scorer.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
                 try reader.eachMatch(of: PhraseQuery(groups: words.map(\.forms))) { (row, counts) throws(StoreError) in
@@ -38,15 +38,15 @@ import Testing
             let read = try reader.database.statement(
                 "SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
             let columns = try reader.database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-            try reader.database.wordRank.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
+            try reader.connection.wordRank.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
                 for row in 1...Int64(texts.count) {
                     try read.bind(1, row)
                     #expect(try read.step())
                     #expect(abs(read.double(0) - (ranks[row] ?? 0)) < 1e-12, "\(texts[Int(row) - 1])")
                     read.reset()
                     try columns.bind(1, row)
-                    #expect(try columns.step() && reader.database.wordRank.readsColumns)
-                    #expect(abs(reader.database.wordRank.rank(ofColumnsOf: columns) - (ranks[row] ?? 0)) < 1e-12)
+                    #expect(try columns.step() && reader.connection.wordRank.readsColumns)
+                    #expect(abs(reader.connection.wordRank.rank(ofColumnsOf: columns) - (ranks[row] ?? 0)) < 1e-12)
                     columns.reset()
                 }
             }

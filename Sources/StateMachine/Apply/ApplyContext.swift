@@ -34,9 +34,7 @@ final class ApplyContext {
     var models = ModelState()
     var sites = Sites()
     var keys = KeyRing()
-    var publishedKeys: PublishedKeys?
     var savedFleet = SavedFleet()
-    var publishedFleet: PublishedFleet?
     /// No key that owns a subscription expires before this time.
     var subscriptionsCheckNanoseconds = Int64.min
     /// The last public key, signature and message that verified, cached because one write checks them several times.
@@ -67,7 +65,7 @@ final class ApplyContext {
     var logTime: Int64 = 0
     var entry = EntryState(time: 0)
 
-    init(database: Database, options: StoreOptions) throws(StoreError) {
+    init(database: Database, options: ApplyOptions) throws(StoreError) {
         self.database = database
         self.digest = StateDigest()
         self.meta = try Meta.read(database)
@@ -102,7 +100,7 @@ final class ApplyContext {
         statements = try ApplyStatements(database)
         digest = StateDigest()
         meta = try Meta.read(database)
-        outcomeLedger = OutcomeLedger(options: StoreOptions())
+        outcomeLedger = OutcomeLedger(options: ApplyOptions())
         textTailEntriesMax = 0
         logTime = meta.applied.logTimeNanoseconds
         agreedTime = try Self.readAgreedTime(database)
@@ -191,8 +189,6 @@ final class ApplyContext {
 
     /// Writes the state that is updated once per transaction: the full-text index and the counters.
     func finishBatch() throws(StoreError) {
-        publishedKeys?.advance(to: keys)
-        if savedFleet.index > 0 { publishedFleet?.advance(to: savedFleet) }
         try saveTextChanges()
         try meta.write(statements.updateMeta)
     }

@@ -14,12 +14,12 @@ struct OutcomeOwners {
     private var usage: [[UInt8]: Usage] = [:]
     private var overShare = Set<[UInt8]>()
 
-    init(options: StoreOptions) {
+    init(options: ApplyOptions) {
         rowsShare = options.outcomeRowsMax / 2
         bytesShare = options.outcomeBytesMax / 2
     }
 
-    init(_ database: Database, options: StoreOptions) throws(StoreError) {
+    init(_ database: Database, options: ApplyOptions) throws(StoreError) {
         self.init(options: options)
         let statement = try database.statement("SELECT key, length(outcome) FROM sessions")
         defer { statement.reset() }

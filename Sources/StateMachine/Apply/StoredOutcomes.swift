@@ -18,7 +18,7 @@ struct OutcomeLedger {
     private var rowsMax: Int64
     private var bytesMax: Int64
 
-    init(options: StoreOptions) {
+    init(options: ApplyOptions) {
         (rows, outcomeBytes) = (0, 0)
         ttlNanoseconds = Timestamp.adding(seconds: options.outcomeTTLSeconds, to: 0)
         rowsMax = options.outcomeRowsMax
@@ -26,7 +26,7 @@ struct OutcomeLedger {
         owners = OutcomeOwners(options: options)
     }
 
-    init(_ database: Database, options: StoreOptions) throws(StoreError) {
+    init(_ database: Database, options: ApplyOptions) throws(StoreError) {
         self.init(options: options)
         rows = try database.integer("SELECT count(*) FROM sessions")
         outcomeBytes = try database.integer("SELECT coalesce(sum(length(outcome)), 0) FROM sessions")

@@ -48,7 +48,7 @@ extension ApplyContext {
         try statement.run()
         touchTargets[memory.id] = nil
         digest.memoryWritten(row: row.row, memory)
-        changes.append(.written(row: row.row, RowAttributes(memory)))
+        changes.append(.written(row: row.row, memory, MetadataFields(metadata: memory.metadata)))
         return normalized
     }
 

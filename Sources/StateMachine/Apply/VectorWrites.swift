@@ -7,9 +7,9 @@
 /// A change to one row, delivered to the in-memory indexes in order after COMMIT.
 enum RowChange {
     /// A new row, or one whose fields changed.
-    case written(row: Int64, RowAttributes)
+    case written(row: Int64, Memory, MetadataFields)
     /// A recall updated the row (see `TouchCommand`).
-    case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64, ScoreUpperBound)
+    case touched(row: Int64, TouchedColumns, confidence: Double)
     /// The row's text was indexed and has this many words. The count is 0 for the old index, which does not count
     /// words.
     case measured(row: Int64, words: Int)
@@ -19,21 +19,6 @@ enum RowChange {
     /// The row's vectors of one model were set or replaced.
     case vectors(row: Int64, StoredVectors)
     case vectorsRemoved(row: Int64, model: String)
-}
-
-/// The fields that recall filters on before it reads a row.
-struct RowAttributes: Hashable {
-    var namespace: String
-    var tier: Tier
-    var scope: String
-    var createdAt: String
-    var expiresAt: String?
-    var tags: [String]
-    var version: UInt64
-    var scoreBound = ScoreUpperBound()
-    var author: String?
-    /// False if it is not known.
-    var isPlainNote = false
 }
 
 struct StoredVectors: Hashable {
@@ -52,14 +37,14 @@ struct StoredVectors: Hashable {
 extension ApplyContext {
     /// Reports a new row to the in-memory indexes, and stores its vector if the command has one attached.
     func vectorize(newRow row: Int64, _ memory: Memory) throws(StoreError) {
-        changes.append(.written(row: row, RowAttributes(memory)))
+        changes.append(.written(row: row, memory, MetadataFields(metadata: memory.metadata)))
         guard let vector = attachedVector(memory) else { return }
         try setVector(row, vector)
     }
 
     /// Reports a changed row to the in-memory indexes, and replaces or removes its vectors if its text changed.
     func vectorize(row: Int64, _ memory: Memory, over old: Memory) throws(StoreError) {
-        changes.append(.written(row: row, RowAttributes(memory)))
+        changes.append(.written(row: row, memory, MetadataFields(metadata: memory.metadata)))
         guard !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content) else {
             return
         }
@@ -151,23 +136,5 @@ extension ApplyContext {
     private func vectorModel(_ row: Int64) throws(StoreError) -> String? {
         guard vectorsCount > 0 else { return nil }
         return try self.row("SELECT model FROM vectors WHERE row = ?1", [.integer(row)]) { $0.text(0) }
-    }
-}
-
-extension RowAttributes {
-    init(_ memory: Memory) {
-        namespace = memory.namespace
-        tier = memory.tier
-        let fields = MetadataFields(metadata: memory.metadata)
-        scope = fields.scope
-        author = fields.agentID
-        createdAt = memory.createdAt
-        expiresAt = memory.expiresAt
-        tags = memory.tags
-        version = memory.version
-        isPlainNote = memory.content.withRawBytes(ConversationTurns.isPlainNote)
-        scoreBound = ScoreUpperBound(
-            priority: Int64(memory.priority), accessCount: Int64(memory.accessCount), confidence: memory.confidence,
-            updatedAt: memory.updatedAt)
     }
 }

@@ -1,5 +1,3 @@
-import Synchronization
-
 /// An access key with the permissions precomputed from its grants.
 public final class Permit: Sendable {
     public let key: AccessKey
@@ -114,18 +112,6 @@ public struct KeyRing: Sendable {
     private static func isOlder(_ left: Permit, _ right: Permit) -> Bool {
         (left.key.createdNanoseconds, left.id.number) < (right.key.createdNanoseconds, right.id.number)
     }
-}
-
-/// Publishes the key ring to other threads. It is updated before the rows of the same entries become readable, so a
-/// check after a read sees every revocation that preceded those rows.
-final class PublishedKeys: Sendable {
-    private let state = Mutex(KeyRing())
-
-    var ring: KeyRing { state.withLock { $0 } }
-
-    /// Publishes a ring only if it is newer. A batch that failed on a full disk is applied again, and must not
-    /// reinstate a revoked key meanwhile.
-    func advance(to ring: KeyRing) { state.withLock { if ring.index > $0.index { $0 = ring } } }
 }
 
 extension CommandBody {

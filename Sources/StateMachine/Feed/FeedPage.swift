@@ -3,9 +3,6 @@
 /// A request for the page after a position.
 public struct FeedQuery: Sendable {
     public static let limitMax = 1_000
-    /// The greatest difference between clocks, and the longest delay of a commit, that the feed tolerates when it
-    /// reports an expiry.
-    static let clockToleranceSeconds: Int64 = 60
 
     /// Nil starts a copy.
     public var after: FeedPosition?

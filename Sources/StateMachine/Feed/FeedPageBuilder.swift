@@ -40,7 +40,7 @@ extension StoreReader {
         if position.cluster != cluster || isAhead { return .cluster }
         if position.reach != reachHash { return .grants }
         if try changes(after: position.change, limit: 0).hasGap { return .gap }
-        let latest = Timestamp.adding(seconds: FeedQuery.clockToleranceSeconds, to: nowNanoseconds)
+        let latest = Timestamp.adding(seconds: TouchRule.clockToleranceSeconds, to: nowNanoseconds)
         return position.nanoseconds > latest ? .clock : nil
     }
 }

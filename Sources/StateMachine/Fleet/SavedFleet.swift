@@ -1,5 +1,3 @@
-import Synchronization
-
 /// The one row of the table `fleet`: a shard's `FleetState`, and the log index of its last change. Its body is
 /// empty in a store that was restored outside its fleet.
 struct SavedFleet: Sendable {
@@ -14,23 +12,6 @@ struct SavedFleet: Sendable {
         else { return }
         index = UInt64(bitPattern: row.0)
         state = row.1.isEmpty ? nil : try FleetState(stored: row.1)
-    }
-}
-
-/// Publishes the fleet's state to other threads, before the rows of the same entries become readable. A read thus needs
-/// no query for it, unless it has changed since that read's snapshot.
-final class PublishedFleet: Sendable {
-    private let saved = Mutex(SavedFleet())
-
-    var state: FleetState? { saved.withLock { $0.state } }
-
-    /// Publishes a state only if it is newer, because a batch that failed on a full disk is applied again.
-    func advance(to next: SavedFleet) { saved.withLock { if next.index > $0.index { $0 = next } } }
-
-    /// Returns the row in an open read transaction, which sees the entries through `appliedIndex`.
-    func row(in database: Database, at appliedIndex: UInt64) throws(StoreError) -> SavedFleet {
-        let latest = saved.withLock { $0 }
-        return latest.index <= appliedIndex ? latest : try SavedFleet(database)
     }
 }
 

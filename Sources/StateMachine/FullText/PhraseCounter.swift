@@ -8,7 +8,7 @@ final class PhraseCounter {
     /// The index of the group of each phrase.
     private var groups: [Int] = []
 
-    /// Registers the function with a connection. This object must outlive the connection.
+    /// Registers the function with a connection. This object must outlive every query that calls it.
     func register(_ handle: OpaquePointer) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
         return fullText.pointee.xCreateFunction(

@@ -8,9 +8,9 @@ extension StoreReader {
         of query: PhraseQuery, where passes: ((Int64) -> Bool)? = nil,
         _ body: (_ row: Int64, _ occurrences: [Int]) throws(StoreError) -> Bool
     ) throws(StoreError) {
-        let tail = try database.textTail()
+        let tail = try connection.textTail()
         var newer = tail.matches(of: query, where: passes ?? { _ in true }, database.segmenter)
-        let counter = database.phraseCounter
+        let counter = connection.phraseCounter
         counter.begin(query)
         let sql: (String) -> String = { "SELECT rowid, count_phrases(memories_fts) \($0) ORDER BY rowid DESC" }
         try queryIndex(sql, query, passes, tail) { (indexed) throws(StoreError) in
@@ -101,7 +101,7 @@ extension StoreReader {
     private func snapshotCount(
         of phrases: [String], where passes: ((Int64) -> Bool)?, limit: Int
     ) throws(StoreError) -> Int {
-        let tail = try database.textTail()
+        let tail = try connection.textTail()
         let newer = tail.count(of: phrases, where: passes ?? { _ in true }, database.segmenter)
         guard newer < limit else { return limit }
         let sql: (String) -> String = {
@@ -131,7 +131,7 @@ extension StoreReader {
 
     /// Returns a row's token count, or nil if the row does not exist.
     func textLength(of row: Int64) throws(StoreError) -> Int? {
-        let tail = try database.textTail()
+        let tail = try connection.textTail()
         if let length = tail.length(of: row) { return length }
         return tail.outdatedRows.contains(row) ? nil : try database.indexedLength(of: row)
     }
@@ -152,7 +152,7 @@ extension StoreReader {
     }
 
     private func snapshotTotals() throws(StoreError) -> TextTotals {
-        var totals = try database.textTail().totals
+        var totals = try connection.textTail().totals
         // FTS5's "averages record" holds the number of rows, and then the number of tokens in each column.
         let indexed = try database.row("SELECT block FROM memories_fts_data WHERE id = 1", []) { record in
             record.blob(0).withUnsafeBytes(MatchedRow.numbers)
@@ -179,18 +179,6 @@ struct TextTotals: Hashable {
 }
 
 extension Database {
-    /// Returns the tail of the open read transaction.
-    fileprivate func textTail() throws(StoreError) -> TextTail {
-        if let currentTail { return currentTail }
-        // Take the earlier tail, so that an interrupted read cannot leave it half extended.
-        let tail = try TextTail.read(self, extending: earlierTail.take())
-        currentTail = tail
-        return tail
-    }
-
-    /// Call it when a read transaction begins, so that the tail is extended before its next use.
-    func expireTextTail() { earlierTail = currentTail.take() ?? earlierTail }
-
     /// Returns the token count of the text that the full-text index has for a row, if any.
     func indexedLength(of number: Int64) throws(StoreError) -> Int? {
         try row("SELECT sz FROM memories_fts_docsize WHERE id = ?1", [.integer(number)]) {

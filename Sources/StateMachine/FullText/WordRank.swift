@@ -33,7 +33,7 @@ final class WordRank {
     /// start a long phrase.
     var readingCost: Int { bytesRead + (counts?.comparisons ?? 0) }
 
-    /// Registers the function with a connection. This object must outlive the connection.
+    /// Registers the function with a connection. This object must outlive every query that calls it.
     func register(_ handle: OpaquePointer) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
         return fullText.pointee.xCreateFunction(

@@ -135,11 +135,11 @@ extension StoreReader {
     /// - Returns: nil if no further read can be pinned at the moment.
     public func pin() throws(StoreError) -> PinnedRead? {
         let pinned = PinnedRead(self)
-        guard let loan, !loan.reader.isPinned, loan.pins.tryAdd(pinned) else { return nil }
-        loan.reader.isPinned = true
+        guard let loan, !loan.connection.isPinned, loan.pins.tryAdd(pinned) else { return nil }
+        loan.connection.isPinned = true
         // From here on, rows are read once and in order, so a page cache would only waste memory.
         try database.execute("PRAGMA cache_size = -128")
-        (database.currentTail, database.earlierTail) = (nil, nil)
+        connection.discardTextTail()
         sqlite3_db_release_memory(database.handle)
         return pinned
     }

@@ -31,7 +31,7 @@ extension StoreReader {
         }
         let tiers = Tier.allCases.map { StoreStats.TierCount(tier: $0, count: tierCounts[Int($0.rawValue)]) }
         // Hide the file size from a key restricted to some namespaces, because it reveals how much others store.
-        let fileBytes = self.namespaces == nil ? try database.files.size(database.path) : 0
+        let fileBytes = self.namespaces == nil ? try connection.generation.directory.files.size(database.path) : 0
         return StoreStats(
             byNamespace: namespaces.largestFirst, byTier: tiers.largestFirst, databaseSizeBytes: fileBytes,
             expiringSoon: try expiring(from: now), linksCount: try linksCount(), total: total)

@@ -3,7 +3,8 @@
 /// Basic lookups are in this file; lists and ranking are in extensions. A reader never writes and never reads a clock.
 /// It must not outlive the `MemoryStore.read` call that created it.
 public struct StoreReader {
-    let database: Database
+    let connection: ReadConnection
+    var database: Database { connection.database }
     /// The index of the last log entry that this reader sees.
     public let appliedIndex: UInt64
     /// The index of the last entry that the read's result reflects. It is beyond `appliedIndex` if the entries between
@@ -42,19 +43,17 @@ public struct StoreReader {
     /// Maximum number of rows in one result, regardless of the requested limit.
     public static let limitMax = 10_000
 
-    init(_ database: Database, index: RecallIndex, published: PublishedFleet? = nil) throws(StoreError) {
-        self.database = database
+    init(_ connection: ReadConnection, index: RecallIndex, published: PublishedFleet) throws(StoreError) {
+        let database = connection.database
+        self.connection = connection
         self.index = index
         let meta = try Meta.read(database)
         self.appliedIndex = meta.applied.index
         self.reflectedIndex = meta.applied.index
         self.allocatedRowCount = meta.nextRow - 1
         database.schemaVersion = meta.schemaVersion
-        database.expireTextTail()
-        let saved =
-            if let published { try published.row(in: database, at: meta.applied.index) } else {
-                try SavedFleet(database)
-            }
+        connection.expireTextTail()
+        let saved = try published.row(in: database, at: meta.applied.index)
         self.fleet = saved.state
         self.versionOffset = saved.index > 0 ? try database.versionOffset() : 0
         self.segmenter = meta.hasWordIndex ? database.segmenter : nil

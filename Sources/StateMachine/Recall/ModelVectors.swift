@@ -43,7 +43,8 @@ struct ModelVectors {
     /// - Parameter directory: must already reflect `change`.
     mutating func apply(_ change: RowChange, _ directory: RowDirectory) {
         switch change {
-        case .written(let row, _): if !vectors.has(row), !refusedTexts.contains(row) { markUnembedded(row, directory) }
+        case .written(let row, _, _):
+            if !vectors.has(row), !refusedTexts.contains(row) { markUnembedded(row, directory) }
         case .recordText(let row): missing.add(row)
         case .touched, .measured: break
         case .removed(let row):

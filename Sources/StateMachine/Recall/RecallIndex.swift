@@ -58,11 +58,11 @@ final class RecallIndex: Sendable {
 
     private func apply(_ change: RowChange, _ state: inout State) {
         switch change {
-        case .written(let row, let attributes):
+        case .written(let row, let memory, let fields):
+            let attributes = RowAttributes(memory, fields)
             state.directory.write(row, attributes)
             state.labels.set(row, attributes, at: state.appliedIndex)
-        case .touched(let row, let tier, let expiresAt, let version, let scoreBound):
-            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, scoreBound: scoreBound)
+        case .touched(let row, let columns, let confidence): state.directory.touch(row, columns, confidence: confidence)
         case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row):
             state.directory.remove(row)

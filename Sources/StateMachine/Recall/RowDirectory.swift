@@ -85,12 +85,14 @@ struct RowDirectory {
         link(row)
     }
 
-    mutating func touch(_ row: Int64, tier: Tier, expiresAt: String?, version: UInt64, scoreBound: ScoreUpperBound) {
+    mutating func touch(_ row: Int64, _ columns: TouchedColumns, confidence: Double) {
         guard var packed = packed(row) else { return }
-        packed.scoreBound = scoreBound
-        packed.tier = tier.rawValue
-        packed.expires = expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
-        packed.version = version
+        packed.scoreBound = ScoreUpperBound(
+            priority: columns.priority, accessCount: columns.accessCount, confidence: confidence,
+            updatedAt: columns.updatedAt)
+        packed.tier = columns.tier.rawValue
+        packed.expires = columns.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
+        packed.version = columns.version
         set(row, packed)
     }
 

@@ -221,7 +221,7 @@ extension StoreReader {
     ) throws(StoreError) -> [Int64: Double] {
         let query = PhraseQuery(groups: words.map(\.forms), join: join)
         let settled = snapshotRowCache
-        let scorer = database.wordRank
+        let scorer = connection.wordRank
         var best = BestRows(countMax: wanted)
         var left = max(wanted, Bounds.scored)
         try scorer.with(words.map(\.ranked), segmenter, averageLength: try averageTextLength()) {
@@ -250,16 +250,16 @@ extension StoreReader {
         }
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-        return try database.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
+        return try connection.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
             () throws(StoreError) in
             var ranks: [Int64: Double] = [:]
-            for row in rows where ranks[row] == nil && database.wordRank.readingCost < Bounds.textBytes {
-                let readsColumns = database.wordRank.readsColumns
+            for row in rows where ranks[row] == nil && connection.wordRank.readingCost < Bounds.textBytes {
+                let readsColumns = connection.wordRank.readsColumns
                 let statement = readsColumns ? texts : byIndex
                 defer { statement.reset() }
                 try statement.bind(1, row)
                 guard try statement.step() else { continue }
-                let rank = readsColumns ? database.wordRank.rank(ofColumnsOf: statement) : statement.double(0)
+                let rank = readsColumns ? connection.wordRank.rank(ofColumnsOf: statement) : statement.double(0)
                 if rank > 0 { ranks[row] = rank }
             }
             return ranks

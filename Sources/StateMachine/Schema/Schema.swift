@@ -21,7 +21,7 @@ enum Schema {
         "INSERT INTO \(index) (\(index), rank) VALUES ('automerge', 8)"
     }
 
-    static func create(in database: Database, options: StoreOptions) throws(StoreError) {
+    static func create(in database: Database, options: ApplyOptions) throws(StoreError) {
         try database.execute("PRAGMA page_size = \(pageBytes)")
         try database.execute("PRAGMA journal_mode = WAL")
         try database.execute("BEGIN IMMEDIATE")
@@ -40,7 +40,7 @@ enum Schema {
 
     /// Refuses a file that is not a Mneme store, has an unsupported schema version, or was created with different
     /// limits.
-    static func verify(_ database: Database, options: StoreOptions) throws(StoreError) {
+    static func verify(_ database: Database, options: ApplyOptions) throws(StoreError) {
         func refuse(_ message: String) -> StoreError { StoreError(doing: "open \(database.path)", message: message) }
         guard try database.integer("SELECT count(*) FROM sqlite_master WHERE name = 'meta'") == 1 else {
             throw refuse("not a Mneme store (the meta table is missing)")

@@ -12,20 +12,12 @@ final class Database {
 
     let handle: OpaquePointer
     let path: String
-    let files: any StoreFiles
     /// An object that must outlive the connection. It is released after the deinit has closed the connection.
     private let owner: AnyObject?
     /// The predicate behind the SQL function `row_passes`.
     let rowPredicate = RowPredicate()
     /// The state of the SQL function `ownership`.
     let ownership = OwnershipFunction()
-    /// The state of the FTS5 ranking function `word_rank`.
-    let wordRank = WordRank()
-    /// The state of the FTS5 function `count_phrases`.
-    let phraseCounter = PhraseCounter()
-    /// The tail of the full-text index in this read transaction if it has been searched, or else in an earlier one.
-    var currentTail: TextTail?
-    var earlierTail: TextTail?
     /// The tokenizer of the full-text index on this connection.
     let segmenter = TextSegmenter()
     private var statements: [String: Statement] = [:]
@@ -39,25 +31,22 @@ final class Database {
     private static let statementsMax = 256
     static let busyMilliseconds: Int32 = 5_000
 
-    init(
-        path: String, files: any StoreFiles, mode: Mode, cacheBytes: Int, keeping owner: AnyObject? = nil
-    ) throws(StoreError) {
+    /// - Parameter fileSystem: the name of an SQLite VFS, or nil for the default.
+    init(path: String, fileSystem: String?, mode: Mode, cacheBytes: Int, keeping owner: AnyObject?) throws(StoreError) {
         var opened: OpaquePointer?
         let access = mode == .readWrite ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY
         let flags = access | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE
-        let code = sqlite3_open_v2(path, &opened, flags, files.sqliteFileSystem)
+        let code = sqlite3_open_v2(path, &opened, flags, fileSystem)
         guard let opened else {
             throw StoreError(doing: "open \(path)", message: "out of memory", sqliteCode: code)
         }
         guard code == SQLITE_OK else {
-            var error = Database.error(opened, doing: "open \(path)")
-            if files is PosixStoreFiles, let problem = PosixStoreFiles.lengthProblem(path) { error.message = problem }
+            let error = Database.error(opened, doing: "open \(path)")
             sqlite3_close_v2(opened)
             throw error
         }
         self.handle = opened
         self.path = path
-        self.files = files
         self.owner = owner
         do {
             try configure(mode: mode, cacheBytes: cacheBytes)
@@ -74,8 +63,7 @@ final class Database {
     private func configure(mode: Mode, cacheBytes: Int) throws(StoreError) {
         sqlite3_busy_timeout(handle, Self.busyMilliseconds)
         try setCheckpointsOnClose(false)
-        guard rowPredicate.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
-            phraseCounter.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
+        guard rowPredicate.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
             FilterFunction.register(handle) == SQLITE_OK, ownership.register(handle) == SQLITE_OK,
             AccessCounts.register(handle) == SQLITE_OK
         else {
@@ -129,8 +117,9 @@ final class Database {
         if [SQLITE_FULL, SQLITE_IOERR, SQLITE_CANTOPEN, SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xff),
             let path = sqlite3_db_filename(file ?? handle, "main").map({ String(cString: $0) })
         {
-            message += " in \(path)\(suffix) (free disk space: \(PosixStoreFiles.freeBytesText(path)))"
-            if code & 0xff == SQLITE_IOERR { message += PosixStoreFiles.sizeLimitText }
+            let free = DiskLimits.freeBytes(path).map { "\($0) bytes" } ?? "unknown"
+            message += " in \(path)\(suffix) (free disk space: \(free))"
+            if code & 0xff == SQLITE_IOERR { message += DiskLimits.sizeLimitText }
         }
         return StoreError(doing: doing, message: message, sqliteCode: code)
     }

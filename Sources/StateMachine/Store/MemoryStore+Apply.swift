@@ -139,8 +139,6 @@ extension MemoryStore {
         _ doing: String, _ body: (Writer) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         let writer = try openWriter(doing)
-        writer.context.publishedKeys = keys
-        writer.context.publishedFleet = publishedFleet
         do { return try body(writer) } catch {
             self.writer = nil
             if error.isDiskFull { try resume(after: writer) }
@@ -187,6 +185,8 @@ extension MemoryStore {
     /// Commits the transaction. The recall index is updated before the commit is announced, so that readers never see
     /// rows that the index lacks.
     func commit(_ writer: Writer, flushesText: Bool = false) throws(StoreError) {
+        keys.advance(to: writer.context.keys)
+        publishedFleet.advance(to: writer.context.savedFleet)
         try writer.commit(flushesText: flushesText)
         let applied = writer.context.meta.applied.index
         index.apply(writer.context.takeChanges(), appliedIndex: applied, durableIndex: writer.durableIndex)

@@ -86,10 +86,10 @@ extension MemoryStore {
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         defer { pool.checkIn(loan) }
-        let database = loan.reader.database
+        let database = loan.connection.database
         try database.statement("BEGIN").run()
         do throws(StoreError) {
-            var reader = try StoreReader(database, index: loan.index, published: publishedFleet)
+            var reader = try StoreReader(loan.connection, index: loan.index, published: publishedFleet)
             guard reader.appliedIndex >= loan.committedIndex else {
                 throw StoreError(
                     doing: "read \(database.path)",
@@ -98,7 +98,7 @@ extension MemoryStore {
             }
             reader.loan = loan
             let result = try reader.run(until: interruption, body)
-            if !loan.reader.isPinned { try database.statement("COMMIT").run() }
+            if !loan.connection.isPinned { try database.statement("COMMIT").run() }
             continueLoading(loan.index.statistics)
             return result
         } catch {

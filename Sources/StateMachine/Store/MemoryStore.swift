@@ -135,7 +135,7 @@ public final class MemoryStore: @unchecked Sendable {
             let database = try Database(
                 path: directory.databasePath(number), files: directory.files, mode: .readWrite,
                 cacheBytes: options.cacheBytes)
-            try Schema.create(in: database, options: options)
+            try Schema.create(in: database, options: options.apply)
             // Checkpoint on close, so that all data is in the database file that is synced next.
             try database.setCheckpointsOnClose(true)
         }

@@ -16,18 +16,10 @@ public struct PosixStoreFiles: StoreFiles {
     public var isSingleThreaded: Bool { false }
 
     static func failure(_ doing: String, _ code: Int32 = errno) -> StoreError {
-        let message = String(cString: strerror(code)) + (code == EFBIG ? sizeLimitText : "")
+        let message = String(cString: strerror(code)) + (code == EFBIG ? DiskLimits.sizeLimitText : "")
         var error = StoreError(doing: doing, message: message)
         error.errorNumber = code
         return error
-    }
-
-    /// A suffix for error messages that states the process's file size limit. It is empty if there is no limit.
-    static var sizeLimitText: String {
-        let resource = __rlimit_resource_t(RLIMIT_FSIZE.rawValue)
-        var limit = rlimit()
-        guard getrlimit(resource, &limit) == 0, limit.rlim_cur < Int64.max else { return "" }
-        return "; ulimit -f limits files to \(limit.rlim_cur) bytes"
     }
 
     private static func writeFailure(_ doing: @autoclosure () -> String) -> StoreError {
@@ -37,15 +29,21 @@ public struct PosixStoreFiles: StoreFiles {
         return error
     }
 
-    public func freeBytes(_ path: String) -> UInt64? {
-        var status = statvfs()
-        guard statvfs(path, &status) == 0, status.f_blocks > 0 else { return nil }
-        return UInt64(status.f_bavail) * UInt64(status.f_frsize)
-    }
+    public func freeBytes(_ path: String) -> UInt64? { DiskLimits.freeBytes(path) }
 
-    /// The disk space available to this user on the file system of `path`, formatted for error messages.
-    static func freeBytesText(_ path: String) -> String {
-        PosixStoreFiles().freeBytes(path).map { "\($0) bytes" } ?? "unknown"
+    /// Returns an error message if `path` is too long for SQLite to open, and nil otherwise.
+    static func lengthProblem(_ path: String) -> String? {
+        let parent = StoreDirectory.parent(of: path)
+        guard let system = sqlite3_vfs_find(nil), let resolved = realpath(parent, nil) else { return nil }
+        defer { free(resolved) }
+        let bytes = Int(strlen(resolved)) + path.utf8.count - parent.utf8.count
+        let bytesMax = Int(system.pointee.mxPathname) - "-journal".utf8.count
+        guard bytes > bytesMax else { return nil }
+        return
+            """
+            the path is too long: it has \(bytes) bytes with symbolic links resolved, and SQLite allows at most \
+            \(bytesMax). Move the data directory to a shorter path
+            """
     }
 
     public func computePageChecksums(_ path: String) throws(StoreError) {
@@ -73,21 +71,6 @@ public struct PosixStoreFiles: StoreFiles {
             """
             cannot \(Self.failure("write \(path)-sums", code)); the next start will accept the pages without verifying \
             them
-            """
-    }
-
-    /// Returns an error message if `path` is too long for SQLite to open, and nil otherwise.
-    static func lengthProblem(_ path: String) -> String? {
-        let parent = StoreDirectory.parent(of: path)
-        guard let system = sqlite3_vfs_find(nil), let resolved = realpath(parent, nil) else { return nil }
-        defer { free(resolved) }
-        let bytes = Int(strlen(resolved)) + path.utf8.count - parent.utf8.count
-        let bytesMax = Int(system.pointee.mxPathname) - "-journal".utf8.count
-        guard bytes > bytesMax else { return nil }
-        return
-            """
-            the path is too long: it has \(bytes) bytes with symbolic links resolved, and SQLite allows at most \
-            \(bytesMax). Move the data directory to a shorter path
             """
     }
 

@@ -5,23 +5,12 @@ import Glibc
 /// A connection is handed out together with the recall index. Both must belong to the same generation (the set of
 /// database files, which installing a snapshot replaces), and never to one that has been replaced.
 final class ReaderPool: @unchecked Sendable {
-    // Sendable: every stored `var` is accessed only while `mutex` is locked. A `Reader` is reachable either from `idle`
+    // Sendable: every stored `var` is accessed only while `mutex` is locked. A connection is reachable either from `idle`
     // (under the mutex) or from the one caller that borrowed it, never from both.
-
-    final class Reader {
-        let generation: Generation
-        let database: Database
-        /// The connection belongs to a `PinnedRead`, and never returns to the pool.
-        var isPinned = false
-        init(generation: Generation, database: Database) {
-            self.generation = generation
-            self.database = database
-        }
-    }
 
     /// A borrowed connection and the recall index of its generation.
     struct Loan {
-        let reader: Reader
+        let connection: ReadConnection
         let index: RecallIndex
         let pins: PinnedReads
         /// A log index that was committed before the loan, and that its reads must therefore see.
@@ -35,7 +24,7 @@ final class ReaderPool: @unchecked Sendable {
     private let connectionsMax: Int
     private var generation: Generation?
     private var currentIndex: RecallIndex
-    private var idle: [Reader] = []
+    private var idle: [ReadConnection] = []
     private var lent = 0
 
     init(generation: Generation, index: RecallIndex, options: StoreOptions) {
@@ -97,28 +86,27 @@ final class ReaderPool: @unchecked Sendable {
             throw StoreError(doing: "read", message: "the store is closed")
         }
         lent += 1
-        let reader = idle.popLast()
+        let connection = idle.popLast()
         let index = currentIndex
         pthread_mutex_unlock(mutex)
-        if let reader { return Loan(reader: reader, index: index, pins: pins, committedIndex: committedIndex) }
+        if let connection {
+            return Loan(connection: connection, index: index, pins: pins, committedIndex: committedIndex)
+        }
         do {
-            let database = try Database(
-                path: generation.databasePath, files: generation.directory.files, mode: .readOnly,
-                cacheBytes: cacheBytes, keeping: generation)
-            let reader = Reader(generation: generation, database: database)
-            return Loan(reader: reader, index: index, pins: pins, committedIndex: committedIndex)
+            let connection = try ReadConnection(generation, cacheBytes: cacheBytes)
+            return Loan(connection: connection, index: index, pins: pins, committedIndex: committedIndex)
         } catch {
             finishLoan(nil)
             throw error
         }
     }
 
-    func checkIn(_ loan: Loan) { finishLoan(loan.reader.isPinned ? nil : loan.reader) }
+    func checkIn(_ loan: Loan) { finishLoan(loan.connection.isPinned ? nil : loan.connection) }
 
-    private func finishLoan(_ reader: Reader?) {
+    private func finishLoan(_ connection: ReadConnection?) {
         pthread_mutex_lock(mutex)
         lent -= 1
-        if let reader, reader.generation === generation { idle.append(reader) }
+        if let connection, connection.generation === generation { idle.append(connection) }
         pthread_cond_signal(returned)
         pthread_mutex_unlock(mutex)
     }

@@ -252,7 +252,7 @@ struct SnapshotInstall {
             // Nothing is written here. Checkpoint on close, so that no WAL file is left behind when the database is
             // moved.
             try database.setCheckpointsOnClose(true)
-            try Schema.verify(database, options: options)
+            try Schema.verify(database, options: options.apply)
             let applied = try Meta.read(database).applied
             guard applied.index == index, applied.term == term else {
                 throw StoreError(

@@ -91,3 +91,17 @@ extension StoreFiles {
         try removeEmptyDirectory(path)
     }
 }
+
+extension Database {
+    convenience init(
+        path: String, files: any StoreFiles, mode: Mode, cacheBytes: Int, keeping owner: AnyObject? = nil
+    ) throws(StoreError) {
+        do throws(StoreError) {
+            try self.init(
+                path: path, fileSystem: files.sqliteFileSystem, mode: mode, cacheBytes: cacheBytes, keeping: owner)
+        } catch {
+            guard files is PosixStoreFiles, let problem = PosixStoreFiles.lengthProblem(path) else { throw error }
+            throw StoreError(doing: error.doing, message: problem, sqliteCode: error.sqliteCode)
+        }
+    }
+}

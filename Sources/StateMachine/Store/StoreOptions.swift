@@ -1,8 +1,6 @@
 /// The configuration of a store.
-///
-/// Options that affect the content of replicated rows must be equal on all nodes. The `outcome…` values are therefore
-/// written to the database when it is created, and verified on every open.
 public struct StoreOptions: Hashable, Sendable {
+    public var apply = ApplyOptions()
     /// Page cache size of the write connection, in bytes. It keeps the interior index pages cached between batches.
     public var cacheBytes: Int = 64 << 20
     /// Page cache size of each read connection, in bytes.
@@ -13,22 +11,12 @@ public struct StoreOptions: Hashable, Sendable {
     public var pinnedReadsMax: Int = 64
     /// Pinned reads are aborted when the WAL, which they prevent from being reused, grows beyond this size.
     public var pinnedWALBytesMax: Int64 = 256 << 20
-    /// How long the outcome for an idempotency key is retained, in seconds, measured by the timestamps of log entries.
-    /// Must be equal on all nodes.
-    public var outcomeTTLSeconds: Int64 = 86_400
-    /// Maximum number of retained outcomes; the oldest are evicted first. Must be equal on all nodes.
-    public var outcomeRowsMax: Int64 = 100_000
-    /// Maximum total size of retained outcomes; the oldest are evicted first. Must be equal on all nodes.
-    public var outcomeBytesMax: Int64 = 256 << 20
     /// `apply` starts a checkpoint after about this many bytes have been written since the last one. This bounds the
     /// WAL to about four times this size, even if `checkpoint` is never called.
     public var walCheckpointBytes: Int64 = 32 << 20
     /// Maximum number of entries acknowledged in one transaction before it is committed; 0 commits every batch. A
     /// reader that needs those entries waits for the commit, which takes about 20 µs per entry.
     public var openEntriesMax = 2_048
-    /// The full-text index is written once this many texts have changed; 0 writes it at every commit. Until then, reads
-    /// search those texts in memory.
-    public var textTailEntriesMax = 2_048
     /// Maximum memory for the tokens of scanned rows (half), posting lists (a third) and word counts; 0 keeps none.
     public var textCacheBytes = 96 << 20
     /// Whether a thread fills those caches. Otherwise only recalls do, which is slow but deterministic.

@@ -28,14 +28,16 @@ final class Writer {
     private var timedOutWaitCount = 0
     var compaction = CompactionProgress()
 
+    private var files: any StoreFiles { generation.directory.files }
+
     init(generation: Generation, options: StoreOptions) throws(StoreError) {
         self.generation = generation
         let database = try Database(
             path: generation.databasePath, files: generation.directory.files, mode: .readWrite,
             cacheBytes: options.cacheBytes, keeping: generation)
         self.database = database
-        try Schema.verify(database, options: options)
-        self.context = try ApplyContext(database: database, options: options)
+        try Schema.verify(database, options: options.apply)
+        self.context = try ApplyContext(database: database, options: options.apply)
         self.checkpointBytes = options.walCheckpointBytes
         self.lowMarkBytes = options.lowMarkBytes
         self.pageBytes = try database.integer("PRAGMA page_size")
@@ -59,7 +61,7 @@ final class Writer {
         let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)
         let unusedBytes = try database.integer("PRAGMA freelist_count") * pageBytes
         generation.directory.growth.expect(bytes: bytes, unusedBytes: unusedBytes, at: database.path)
-        isNearLowMark = lowMarkBytes > 0 && database.files.freeBytes(database.path) ?? .max < 3 * lowMarkBytes
+        isNearLowMark = lowMarkBytes > 0 && files.freeBytes(database.path) ?? .max < 3 * lowMarkBytes
         bytesWrittenAtMeasure = bytesWritten
         return bytes
     }
@@ -132,7 +134,7 @@ final class Writer {
         defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
         let code = try runCheckpoint(SQLITE_CHECKPOINT_TRUNCATE)
         // Sync the truncation. Otherwise a power loss could restore the start of the WAL, and with it outdated pages.
-        if code == SQLITE_OK { return try database.files.syncFile(database.path + "-wal") }
+        if code == SQLITE_OK { return try files.syncFile(database.path + "-wal") }
         guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {
             throw Database.error(database.handle, doing: "checkpoint \(database.path)")
         }
@@ -178,7 +180,7 @@ final class Writer {
         problem = code == SQLITE_FULL ? "\(database.path) cannot be checkpointed until disk space is freed" : nil
         // If readers block the checkpoint, SQLite may have copied and synced nothing. Frames in a synced WAL are as
         // durable as pages in the database. (SQLite holds no locks on the WAL file, so opening it separately is safe.)
-        if code == SQLITE_FULL || moved < frames { try database.files.syncFile(database.path + "-wal") }
+        if code == SQLITE_FULL || moved < frames { try files.syncFile(database.path + "-wal") }
         checkpointedWALBytes = code == SQLITE_FULL ? nil : Int64(frames) * pageBytes
         bytesWrittenAtMeasure = 0
         bytesWritten = 0
@@ -200,8 +202,8 @@ final class Writer {
     /// needs.
     private func hasSpaceForCheckpoint() throws(StoreError) -> Bool {
         let bytes = try measure()
-        guard let free = database.files.freeBytes(database.path), free < bytes else { return true }
-        return try database.files.size(database.path) + free >= bytes
+        guard let free = files.freeBytes(database.path), free < bytes else { return true }
+        return try files.size(database.path) + free >= bytes
     }
 
     /// Restarts the WAL from its beginning once it has reached twice `checkpointBytes`. SQLite can restart the WAL only
@@ -236,7 +238,7 @@ final class Writer {
         }
         if code == SQLITE_OK {
             timedOutWaitCount = 0
-            if isOversized { try database.files.syncFile(database.path + "-wal") }
+            if isOversized { try files.syncFile(database.path + "-wal") }
             return
         }
         guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {

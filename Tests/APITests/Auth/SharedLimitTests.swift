@@ -44,7 +44,7 @@ struct SharedLimitTests {
     @Test(arguments: [7, FeatureLevel.mergeAndAuthFixes], [false, true])
     func `an agent's writes evict its own idempotency keys first`(level: UInt16, isLimitedByBytes: Bool) async throws {
         var options = StoreOptions()
-        if isLimitedByBytes { options.outcomeBytesMax = 400 } else { options.outcomeRowsMax = 8 }
+        if isLimitedByBytes { options.apply.outcomeBytesMax = 400 } else { options.apply.outcomeRowsMax = 8 }
         let node = try await KeyedNode.withTeams(featureLevel: level, options: options)
         func store(_ key: String, by team: String) async -> String? {
             let body = "{'title':'t','content':'c','namespace':'\(team)'}"

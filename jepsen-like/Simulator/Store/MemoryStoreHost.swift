@@ -19,7 +19,7 @@ public final class MemoryStoreHost: StateMachineHost {
         options.cacheBytes = 1 << 20
         options.readerCacheBytes = 1 << 20
         options.walCheckpointBytes = 256 << 10
-        options.textTailEntriesMax = 12
+        options.apply.textTailEntriesMax = 12
         options.mergeRowsMin = 2
         options.vacuumBytes = (8 << 10)...(128 << 20)
         options.vacuumFreeFraction = 0

@@ -52,7 +52,7 @@ extension MovePageCommand {
         try self.init(
             move: reader.varint("move"), earlierPages: reader.varint("earlier pages"),
             counters: MoveCounters(from: &reader),
-            removals: reader.bodies("removals", countMax: MoveBatch.itemsMax, as: ItemKey.self),
-            items: reader.bodies("items", countMax: MoveBatch.itemsMax, as: MovedItem.self))
+            removals: reader.bodies("removals", countMax: MovedItem.countMax, as: ItemKey.self),
+            items: reader.bodies("items", countMax: MovedItem.countMax, as: MovedItem.self))
     }
 }

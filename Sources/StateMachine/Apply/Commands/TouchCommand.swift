@@ -76,12 +76,7 @@ extension ApplyContext {
             }
             written.add(namespace: before.namespace)
             digest.memoryTouched(row: before.row, after)
-            let scoreBound = ScoreUpperBound(
-                priority: after.priority, accessCount: after.accessCount, confidence: before.confidence,
-                updatedAt: after.updatedAt)
-            changes.append(
-                .touched(
-                    row: before.row, tier: after.tier, expiresAt: after.expiresAt, version: after.version, scoreBound))
+            changes.append(.touched(row: before.row, after, confidence: before.confidence))
             count += 1
         }
         return .touched(count: count)
@@ -101,7 +96,7 @@ extension ApplyContext {
         if after.priority != before.priority { return true }
         guard !after.expiresAt.hasSameBytes(as: before.expiresAt), let end = before.expiresAt.flatMap(Timestamp.parse)
         else { return false }
-        return end <= Timestamp.adding(seconds: FeedQuery.clockToleranceSeconds, to: max(logTime, entry.time))
+        return end <= Timestamp.adding(seconds: TouchRule.clockToleranceSeconds, to: max(logTime, entry.time))
     }
 
     /// Records a promotion in the change stream. It is the only effect of a touch that federation peers are notified
@@ -166,6 +161,9 @@ enum TouchRule {
     static let accessCountMax: Int64 = 1_000_000
     static let promotionAccessCount: Int64 = 5
     static let priorityBumpEvery: Int64 = 10
+    /// The greatest difference between clocks, and the longest delay of a commit, that the feed tolerates when it
+    /// reports an expiry.
+    static let clockToleranceSeconds: Int64 = 60
 
     /// - Parameters:
     ///   - row: the row before the recall. Its `lastAccessedAt` is ignored.

@@ -150,7 +150,7 @@ extension Database {
             let versions = try rows(
                 """
                 SELECT r.version FROM \(StoredRecord.tablesSQL) WHERE s.path >= ?1 AND s.path < ?2 AND r.version > ?3
-                ORDER BY r.version LIMIT \(MoveBatch.itemsMax)
+                ORDER BY r.version LIMIT \(MovedItem.countMax)
                 """, [.blob(scope.pathStem), .blob(scope.pathStem + [0xFF]), .integer(last)]
             ) { $0.int64(0) }
             guard let end = versions.last else { return true }

@@ -9,7 +9,7 @@ public struct MoveBatch: Sendable {
         public init() {}
     }
 
-    public static let itemsMax = 4_096
+    public static let itemsMax = MovedItem.countMax
     private static let bytesMax = 4 << 20
     /// A page is smaller than a batch, because other writes of the target wait while it is applied.
     private static let pageItemsMax = 256

@@ -77,6 +77,8 @@ extension ItemKey {
 struct MovedItem: CommandBody {
     /// With its encoding in a call, an item of this size still fits a request and a log entry.
     static let bytesMax = 17 << 20
+    /// The most items in one batch or command.
+    static let countMax = 4_096
     static let digestBytes = 16
 
     /// All columns of one row.

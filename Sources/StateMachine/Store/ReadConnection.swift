@@ -1,0 +1,42 @@
+import CSQLite
+
+/// A read-only database connection, with the SQL functions and the cache that full-text searches need.
+final class ReadConnection {
+    let generation: Generation
+    let database: Database
+    /// The state of the FTS5 ranking function `word_rank`.
+    let wordRank = WordRank()
+    /// The state of the FTS5 function `count_phrases`.
+    let phraseCounter = PhraseCounter()
+    /// The connection belongs to a `PinnedRead`, and never returns to the pool.
+    var isPinned = false
+    /// The tail of the full-text index in this read transaction if it has been searched, or else in an earlier one.
+    private var currentTail: TextTail?
+    private var earlierTail: TextTail?
+
+    init(_ generation: Generation, cacheBytes: Int) throws(StoreError) {
+        self.generation = generation
+        database = try Database(
+            path: generation.databasePath, files: generation.directory.files, mode: .readOnly, cacheBytes: cacheBytes,
+            keeping: generation)
+        guard wordRank.register(database.handle) == SQLITE_OK, phraseCounter.register(database.handle) == SQLITE_OK
+        else { throw Database.error(database.handle, doing: "configure \(database.path)") }
+    }
+
+    /// Returns the tail of the open read transaction.
+    func textTail() throws(StoreError) -> TextTail {
+        if let currentTail { return currentTail }
+        // Take the earlier tail, so that an interrupted read cannot leave it half extended.
+        let tail = try TextTail.read(database, extending: earlierTail.take())
+        currentTail = tail
+        return tail
+    }
+
+    /// Call it when a read transaction begins, so that the tail is extended before its next use.
+    func expireTextTail() { earlierTail = currentTail.take() ?? earlierTail }
+
+    func discardTextTail() {
+        currentTail = nil
+        earlierTail = nil
+    }
+}
