@@ -9,7 +9,7 @@ public struct NamespaceSet: Hashable, Sendable {
     private var patterns: [Pattern] = []
     public private(set) var names: [String] = []
     /// The namespaces whose descendants also belong to the set.
-    fileprivate var roots: [String] = []
+    private(set) var roots: [String] = []
 
     /// Collects the namespaces in which `grants` allow `access`. Returns nil if they allow it everywhere.
     public init?(_ access: Access, by grants: [Grant]) {
@@ -66,9 +66,6 @@ extension NamespaceSet {
         return choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))"
     }
 
-    /// The labels of which every row in the set has one.
-    var labels: RowLabels.Choice { names.map(RowLabels.namespace) + roots.flatMap(RowLabels.subtree) }
-
     var bounds: [String] {
         var texts = names
         for root in roots { texts += [root + "/", root + "0"] }
@@ -87,37 +84,5 @@ extension QueryParts {
         // The unary plus stops SQLite from using an index for this condition, so a query has the same plan for every
         // key.
         require(set.condition(on: "+" + column), with: set.bounds.map { .text($0) })
-    }
-}
-
-extension StoreReader {
-    /// Returns a reader of the same state that sees only these namespaces.
-    /// - Parameter agentID: the agent of the key.
-    public func restricted(to namespaces: NamespaceSet?, agentID: String? = nil) -> StoreReader {
-        var reader = self
-        reader.agentID = agentID
-        reader.namespaces = namespaces
-        return reader
-    }
-
-    /// Whether this reader's key may read the namespace.
-    public func canRead(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
-
-    /// Sorting this many rows takes a few milliseconds.
-    private static let fewRowsMax: Int64 = 5_000
-
-    /// Restricts a query to the key's rows by row number if there are few of them, so that it need not scan other
-    /// namespaces.
-    /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
-    func restrictToFewRows(_ parts: inout QueryParts) throws(StoreError) -> String? {
-        guard let namespaces else { return nil }
-        let own = namespaces.selecting("row", from: "memories")
-        let bounds: [QueryParts.Argument] = namespaces.bounds.map { .text($0) }
-        // If the key's rows are a large share of the store, a scan in any order finds them quickly.
-        let limit = min(Self.fewRowsMax, allocatedRowCount / 20)
-        let statement = try database.statement("SELECT count(*) FROM (\(own) LIMIT ?)")
-        guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
-        parts.require("memories.row IN (\(own))", with: bounds)
-        return "memories NOT INDEXED"
     }
 }

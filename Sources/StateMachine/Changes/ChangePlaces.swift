@@ -1,4 +1,4 @@
-// Where each change happened, and which changes a caller may see.
+// Where each change happened.
 //
 // From feature level 9 on, a change records the namespace and scope of its subject. It therefore stays in that
 // namespace's audit log after the subject has been moved or removed.
@@ -98,41 +98,5 @@ extension Database {
             UNION ALL SELECT title, namespace, \(QueryParts.ScopeColumns.archive.scope) FROM archive WHERE id = ?1
             """, [.text(id)]
         ) { ($0.text(0), Change.Place(namespace: $0.text(1), scope: $0.text(2))) }
-    }
-}
-
-extension StoreReader {
-    /// Returns the change without the fields that this reader may not see, or nil if it may not see the change at all.
-    public func redacted(_ change: Change) throws(StoreError) -> Change? {
-        guard change.kind != .movedIn, change.kind != .movedOut, change.kind != .recalled, change.kind != .handover
-        else { return nil }
-        var seen = change
-        if !database.has(.history) {
-            try database.locate(&seen)
-            if change.kind.isOfMemory { seen.place = change.other.map { .init(namespace: $0, scope: seen.scope) } }
-        }
-        guard visibilityScope.isRestricted else { return seen }
-        if let before = seen.before, !canSee(before) { seen.before = nil }
-        if !canSee(seen.otherPlace) { seen.otherPlace = nil }
-        switch change.kind {
-        case .linked, .unlinked, .invalidated:
-            if seen.otherPlace == nil { return nil }
-        case .standardSet, .standardCleared:
-            if seen.otherPlace == nil { seen.other = nil }
-        case .stored where !canSee(seen.place):
-            // A move to a hidden place is reported as a change in the place that the memory left.
-            seen.place = seen.otherPlace
-            seen.other = seen.namespace
-            seen.title = seen.before?.title
-        case .key, .signer: return namespaces == nil ? seen : nil
-        default: break
-        }
-        return canSee(seen.place) ? seen : nil
-    }
-
-    func canSee(_ place: Change.Place?) -> Bool {
-        guard let place, canRead(place.namespace) else { return false }
-        guard let viewingNamespace, let scope = place.scope else { return true }
-        return Visibility(from: viewingNamespace).scopes(in: place.namespace) & (1 << RowScope.number(scope)) != 0
     }
 }

@@ -143,16 +143,8 @@ extension ApplyContext {
     }
 }
 
-extension StoreReader {
-    /// Keeps only the status of each rejection whose item was erased meanwhile, since the body may quote that item.
-    public func withoutErasedText(_ items: [DeadLetter]) throws(StoreError) -> [DeadLetter] {
-        guard database.has(.history) else { return items }
-        return try items.map(database.withoutErasedText)
-    }
-}
-
 extension Database {
-    fileprivate func withoutErasedText(_ item: DeadLetter) throws(StoreError) -> DeadLetter {
+    func withoutErasedText(_ item: DeadLetter) throws(StoreError) -> DeadLetter {
         guard item.reason.utf8.starts(with: DeadLetter.rejectionPrefix.utf8) else { return item }
         let isErased = try row(
             """

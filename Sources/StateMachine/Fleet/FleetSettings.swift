@@ -100,7 +100,7 @@ extension Setting {
 extension Database {
     /// Returns the settings of one kind that exist.
     /// - Parameter key: If given, other settings may be left out.
-    fileprivate func settings(
+    func settings(
         _ kind: Setting.Kind, key: [UInt8]? = nil, _ fleet: FleetState
     ) throws(StoreError) -> [Setting] {
         func select(
@@ -197,7 +197,7 @@ public struct SettingsPage: CommandBody {
 
     /// Adds as many settings as fit, and at least one.
     /// - Returns: How many were added.
-    fileprivate mutating func fill(with all: [Setting]) -> Int {
+    mutating func fill(with all: [Setting]) -> Int {
         var bytes = 0
         for setting in all.prefix(Self.countMax) where bytes < Self.bytesMax {
             settings.append(setting)
@@ -229,39 +229,6 @@ public struct SettingsPage: CommandBody {
         settings = try reader.bodies("settings", countMax: Self.countMax, as: Setting.self)
         after = try reader.bool("after") ? try reader.blob("after", max: Setting.nameBytesMax) : nil
         next = try SettingsCursor(from: &reader)
-    }
-}
-
-extension StoreReader {
-    /// Returns the next page for a shard, or nil if it is not behind this one.
-    public func settings(after cursor: SettingsCursor) throws(StoreError) -> SettingsPage? {
-        guard let fleet, cursor.isBehind(fleet.settingsVersion) else { return nil }
-        if cursor.name == nil, let page = try changedSettings(after: cursor.version, fleet) { return page }
-        var page = SettingsPage(next: cursor.name == nil ? SettingsCursor(version: fleet.settingsVersion) : cursor)
-        let rest = try database.settings(after: cursor.name ?? [], fleet)
-        page.after = cursor.name ?? []
-        page.next.name = page.fill(with: rest) < rest.count ? page.settings.last?.name : nil
-        return page
-    }
-
-    /// - Returns: Nil if the changes are no longer known.
-    private func changedSettings(after version: UInt64, _ fleet: FleetState) throws(StoreError) -> SettingsPage? {
-        guard try database.row(Table.settingChanges.existsSQL, [.unsigned(version + 1)], { _ in true }) != nil else {
-            return nil
-        }
-        // A name comes at its last change, so its present value never arrives before an earlier change of another.
-        let changes = try database.rows(
-            "SELECT max(version), kind, key FROM setting_changes WHERE version > ?1 GROUP BY kind, key ORDER BY 1",
-            [.unsigned(version)]
-        ) { (version: UInt64($0.int64(0)), kind: Setting.Kind(rawValue: UInt8($0.int64(1))), key: $0.blob(2)) }
-        var present: [Setting] = []
-        for (_, kind, key) in changes {
-            guard let kind else { return nil }
-            present.append(try database.settings(kind, key: key, fleet).first ?? Setting(kind, key: key))
-        }
-        var page = SettingsPage(next: SettingsCursor(version: version))
-        page.next.version = changes[page.fill(with: present) - 1].version
-        return page
     }
 }
 

@@ -65,3 +65,13 @@ extension StoreReader {
         return found
     }
 }
+
+extension SubtreeRule {
+    /// Returns this rule with the policy and the owner of a standard, or nil if that has no policy.
+    public func adopting(_ standard: StoredStandard?) -> SubtreeRule? {
+        guard let bound = BoundPolicy(name: pattern, standard: standard?.memory) else { return nil }
+        var rule = self
+        (rule.policy, rule.author) = (bound.rules, bound.owner)
+        return rule
+    }
+}

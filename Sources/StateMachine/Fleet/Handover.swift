@@ -41,33 +41,3 @@ extension Change {
         }
     }
 }
-
-extension StoreReader {
-    /// Returns the number of the change that marks a move, or nil if the stream does not have it.
-    public func changeNumber(ofMove move: UInt64) throws(StoreError) -> Int64? {
-        try handovers().first { $0.handover.move == move }?.change.number
-    }
-
-    /// Returns the marks of the moves to and from this shard that the stream still has.
-    public func handovers() throws(StoreError) -> [(change: Change, handover: Handover)] {
-        try database.rows(
-            "SELECT \(database.changeColumns) FROM changes WHERE id = '' AND kind = ?1 ORDER BY number",
-            [.integer(Int64(ChangeKind.handover.rawValue))]
-        ) { statement throws(StoreError) -> (change: Change, handover: Handover)? in
-            let change = try Change(statement)
-            return try change.handover().map { (change, $0) }
-        }.compactMap { $0 }
-    }
-
-    /// Whether a read by descending version continues from before a move, which gave its records higher versions.
-    func isCursorOutdated(_ query: RecordQuery, isPageEmpty: Bool, at now: Int64) throws(StoreError) -> Bool {
-        guard fleet != nil, query.order == .version, query.isDescending, let last = query.cursor.position else {
-            return false
-        }
-        let record = try database.recordRow(last.space, last.key, at: now)?.record
-        guard record?.version != last.version, record != nil || isPageEmpty,
-            let move = try handovers().last(where: { $0.handover.subtree.contains(last.space.namespace) })
-        else { return false }
-        return isPageEmpty || record?.updatedNanoseconds ?? .max <= move.change.atNanoseconds
-    }
-}

@@ -18,7 +18,7 @@ public struct ShardReach: Sendable {
         ShardReach(ranges: reaches.contains { $0.ranges == nil } ? nil : reaches.flatMap { $0.ranges ?? [] })
     }
 
-    private init(ranges: [NamespaceRange]?) { self.ranges = ranges }
+    init(ranges: [NamespaceRange]?) { self.ranges = ranges }
 
     /// - Parameter namespace: nil stands for all namespaces.
     public init(_ namespace: String?, orBelow: Bool) {
@@ -49,21 +49,4 @@ public struct ShardReach: Sendable {
                     && Subtree(prefix: ComposedText.of(range.root), buckets: nil).contains(subtree.prefix))
         } ?? true
     }
-}
-
-extension ShardReach {
-    /// What an agent sees from a project.
-    public init(project: String, shared: [String]? = nil) {
-        ranges = NamespaceRange.visible(fromProject: project, shared: shared)
-    }
-
-    public init(_ selection: RecordSelection) {
-        self.init(
-            selection.space.path.isEmpty && selection.isPrefix ? nil : selection.space.namespace,
-            orBelow: selection.isPrefix)
-    }
-
-    public init(_ query: RecallQuery) { self.init(ranges: RowFilter.ranges(of: query)) }
-
-    public init(_ query: SpaceQuery) { self.init(RecordSelection(query.fixedPrefix, isPrefix: true)) }
 }

@@ -28,15 +28,3 @@ struct TextEdits: Sendable {
         totals.add(TextTotals(rows: 1, tokens: text.length), times: step)
     }
 }
-
-extension Sequence<TextEdits> {
-    /// Returns what these batches add to the number of rows that contain one of the phrases.
-    func change(inRowsWith phrases: [TokenSequence.Phrase]) -> Int {
-        reduce(0) { sum, batch in batch.edits.reduce(sum) { $0 + ($1.text.contains(anyOf: phrases) ? $1.step : 0) } }
-    }
-
-    /// Returns the totals after these batches, or with a factor of -1 those before them.
-    func adjusting(_ totals: TextTotals, times factor: Int = 1) -> TextTotals {
-        reduce(into: totals) { $0.add($1.totals, times: factor) }
-    }
-}

@@ -1,15 +1,12 @@
 /// The tokens of a row's title, content and tags as hashes, in which phrases match as in the full-text index.
 struct TokenSequence: Sendable {
-    /// The hashes of consecutive tokens of a query. It is never empty.
-    typealias Phrase = [Int]
-
     /// FTS5 ignores the bytes of a token beyond this length.
     private static let tokenBytesMax = 32_768
     /// Separates columns, because a phrase cannot span two of them.
-    private static let gap = 0
+    static let gap = 0
 
     /// The lowest bit marks a token that has the same position as the previous one.
-    private let entries: [Int]
+    let entries: [Int]
     private let sizes: (positions: Int32, bytes: Int32)
 
     /// The number of tokens, without colocated ones.
@@ -51,56 +48,5 @@ struct TokenSequence: Sendable {
         var hasher = Hasher()
         hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: token.prefix(tokenBytesMax)))
         return hasher.finalize() & ~1
-    }
-
-    /// Returns nil for a text without tokens, which matches nothing.
-    static func phrase(_ text: String, _ segmenter: TextSegmenter) -> Phrase? {
-        var (text, phrase) = (text, Phrase())
-        _ = text.withUTF8 { bytes in
-            segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: .query) { token, _ in
-                phrase.append(hash(token))
-                return 0
-            }
-        }
-        return phrase.isEmpty ? nil : phrase
-    }
-
-    /// Where the tokens are in memory, for `prefetch` only.
-    var address: UInt { entries.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) } }
-
-    var offsets: Range<Int> { entries.indices }
-
-    /// The hash of the token at an offset.
-    subscript(offset: Int) -> Int { entries[offset] & ~1 }
-
-    var distinctTokens: [Int] {
-        var tokens: [Int] = []
-        tokens.reserveCapacity(entries.count)
-        var seen = Set<IntegerKey>(minimumCapacity: entries.count)
-        for entry in entries where entry != Self.gap && seen.insert(IntegerKey(entry & ~1)).inserted {
-            tokens.append(entry & ~1)
-        }
-        return tokens
-    }
-
-    /// Returns how many leading tokens of a phrase match, starting at an offset.
-    func matchLength(of phrase: Phrase, at offset: Int) -> Int {
-        guard self[offset] == phrase[0] else { return 0 }
-        var next = offset + 1
-        while next < entries.count, entries[next] & 1 == 1 { next += 1 }
-        for matched in 1..<phrase.count {
-            guard next < entries.count else { return matched }
-            var isFound = false
-            repeat {
-                if self[next] == phrase[matched] { isFound = true }
-                next += 1
-            } while next < entries.count && entries[next] & 1 == 1
-            guard isFound else { return matched }
-        }
-        return phrase.count
-    }
-
-    func contains(anyOf phrases: [Phrase]) -> Bool {
-        phrases.contains { phrase in offsets.contains { matchLength(of: phrase, at: $0) == phrase.count } }
     }
 }

@@ -44,8 +44,3 @@ extension ApplyContext {
         streamChangesMax = capacity.streamChanges
     }
 }
-
-extension StoreReader {
-    /// Returns the cluster's size limits on outcomes and on the change stream.
-    public func capacity() throws(StoreError) -> Capacity { try database.capacity() }
-}

@@ -1,4 +1,4 @@
-// What the size limits on outcomes and on the change stream have removed, and how far back both still reach.
+// What the size limits on outcomes and on the change stream have removed.
 //
 // These values are for metrics. They are not replicated, and apply never reads them.
 
@@ -9,27 +9,6 @@ public struct Evictions: Hashable, Sendable {
     /// below the age of the oldest one.
     public var lastOutcomeAgeSeconds: Int64?
     public var changes: Int64 = 0
-}
-
-/// The times of the oldest stored outcome and of the oldest change in the stream. Nil if there is none.
-public struct OldestRetained: Hashable, Sendable {
-    public var outcomeNanoseconds: Int64?
-    public var changeNanoseconds: Int64?
-}
-
-extension StoreReader {
-    /// Returns how far back retries and the readers of the change stream can reach.
-    public func oldestRetained() throws(StoreError) -> OldestRetained {
-        var oldest = OldestRetained()
-        oldest.outcomeNanoseconds = try database.row("SELECT logged_at FROM sessions ORDER BY number LIMIT 1", []) {
-            $0.int64(0)
-        }
-        guard database.has(.history) else { return oldest }
-        oldest.changeNanoseconds = try database.row(
-            "SELECT at FROM changes WHERE number > \(Table.streamStartSQL) ORDER BY number LIMIT 1", []
-        ) { $0.int64(0) }
-        return oldest
-    }
 }
 
 extension ApplyContext {

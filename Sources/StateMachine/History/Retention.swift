@@ -98,22 +98,3 @@ struct ExpiredHistory {
         ) { $0.int64(0) }
     }
 }
-
-extension StoreReader {
-    /// Returns the cluster's limits on history.
-    public func retention() throws(StoreError) -> Retention {
-        var limits = try RetentionState(database).limits
-        if !database.has(.historyFixes) { limits.chosenTextBytes = Retention.unlimitedBytes }
-        return limits
-    }
-
-    /// Whether a `TrimHistoryCommand` has work to do at this time.
-    public func hasExpiredHistory(atNanoseconds now: Int64) throws(StoreError) -> Bool {
-        guard database.has(.history) else { return false }
-        let state = try RetentionState(database)
-        if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
-            return true
-        }
-        return try ExpiredHistory(database, state, now: now, textsNow: now).count > 0
-    }
-}

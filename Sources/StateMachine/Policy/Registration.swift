@@ -81,13 +81,3 @@ extension ApplyContext {
         }
     }
 }
-
-extension StoreReader {
-    /// Whether apply would find the agent registered in this state.
-    public func isRegistered(_ agent: String) throws(StoreError) -> Bool {
-        try database.row(
-            "SELECT 1 FROM memories WHERE namespace = ?1 AND title = ?2",
-            [.text(AgentRow.namespace), .text(AgentRow.title(agent))]
-        ) { _ in true } ?? false
-    }
-}

@@ -93,10 +93,6 @@ public struct SubtreeRules: Sendable {
     }
 }
 
-extension StoreReader {
-    public func subtreeRules() throws(StoreError) -> SubtreeRules { try SubtreeRules(database) }
-}
-
 extension ApplyContext {
     /// Stores a rule, or removes it if it is empty.
     func save(_ rule: SubtreeRule) throws(StoreError) {

@@ -4,8 +4,8 @@
 /// in that namespace, and memories with the scope `team`, `unit` or `org` at or below its first, second or third
 /// ancestor, respectively. Names are compared byte by byte.
 struct Visibility {
-    fileprivate let own: String
-    fileprivate let shared: [(scope: String, root: String)]
+    let own: String
+    let shared: [(scope: String, root: String)]
 
     init(from viewingNamespace: String) {
         own = viewingNamespace
@@ -21,12 +21,6 @@ struct Visibility {
             if next == nil || next == UInt8(ascii: "/") { visible |= 1 << RowScope.number(scope) }
         }
         return visible
-    }
-
-    /// The labels of which every visible row has one.
-    var labels: RowLabels.Choice {
-        [RowLabels.scope("collective"), RowLabels.namespace(own)]
-            + shared.flatMap { scope, root in RowLabels.subtree(root).map { RowLabels.scope(scope) + $0 } }
     }
 
     func includes(_ memory: Memory) -> Bool {
@@ -116,28 +110,6 @@ extension QueryParts {
     }
 }
 
-extension StoreReader {
-    /// Returns a reader of the same state that sees only the memories visible from the given viewing namespace.
-    public func viewed(from position: String?) -> StoreReader {
-        var reader = self
-        reader.viewingNamespace = position.map(storedSpelling)
-        return reader
-    }
-
-    var visibilityScope: VisibilityScope { visibilityScope(from: viewingNamespace) }
-
-    func visibilityScope(from position: String?) -> VisibilityScope {
-        VisibilityScope(viewingNamespace: position, namespaces: namespaces, hidesUnowned: fleet?.hidesRows == true)
-    }
-
-    func canSee(_ memory: Memory) -> Bool { canSeeVersion(memory) && !hides(memory.namespace) }
-
-    /// An earlier version stays with its memory, even if another shard owns the namespace that it was in.
-    func canSeeVersion(_ memory: Memory) -> Bool {
-        canRead(memory.namespace) && (viewingNamespace.map { Visibility(from: $0).includes(memory) } ?? true)
-    }
-}
-
 extension ApplyContext {
     func canSee(_ memory: Memory) throws(StoreError) -> Bool {
         guard entry.auth.namespaces?.contains(memory.namespace) ?? true else { return false }
@@ -148,5 +120,17 @@ extension ApplyContext {
     func visibleMemory(id: String) throws(StoreError) -> MemoryRow? {
         guard let row = try memory(id: id), try canSee(row.memory) else { return nil }
         return row
+    }
+}
+
+/// Numbers the visibility scopes of memories, for use as bit positions in a mask.
+enum RowScope {
+    static let names = ["private", "team", "unit", "org", "collective"]
+    /// The number for any unknown scope. Such rows are visible only to queries that do not check scopes (`asAgent` is
+    /// nil).
+    static let other = UInt8(names.count)
+
+    static func number(_ scope: String) -> UInt8 {
+        names.firstIndex { $0.hasSameBytes(as: scope) }.map { UInt8($0) } ?? other
     }
 }

@@ -163,15 +163,3 @@ struct RowDirectory {
         set(row, packed)
     }
 }
-
-/// Numbers the visibility scopes of memories, for use as bit positions in a mask.
-enum RowScope {
-    static let names = ["private", "team", "unit", "org", "collective"]
-    /// The number for any unknown scope. Such rows are visible only to queries that do not check scopes (`asAgent` is
-    /// nil).
-    static let other = UInt8(names.count)
-
-    static func number(_ scope: String) -> UInt8 {
-        names.firstIndex { $0.hasSameBytes(as: scope) }.map { UInt8($0) } ?? other
-    }
-}

@@ -100,3 +100,16 @@ struct RowLabels {
         return found
     }
 }
+
+extension NamespaceSet {
+    /// The labels of which every row in the set has one.
+    var labels: RowLabels.Choice { names.map(RowLabels.namespace) + roots.flatMap(RowLabels.subtree) }
+}
+
+extension Visibility {
+    /// The labels of which every visible row has one.
+    var labels: RowLabels.Choice {
+        [RowLabels.scope("collective"), RowLabels.namespace(own)]
+            + shared.flatMap { scope, root in RowLabels.subtree(root).map { RowLabels.scope(scope) + $0 } }
+    }
+}

@@ -86,8 +86,3 @@ public struct RecordTotals: Hashable, Sendable {
 
     var values: [Value] { [1, version, appended, records, bytes].map { .integer($0) } }
 }
-
-extension StoreReader {
-    /// Returns the number and size of all records.
-    public func recordTotals() throws(StoreError) -> RecordTotals { try RecordTotals(database) }
-}

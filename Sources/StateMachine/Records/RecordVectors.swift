@@ -25,16 +25,3 @@ extension ApplyContext {
         for (model, passages) in stored { try setPassages(VectorRow.ofRecord(version), model: model, passages) }
     }
 }
-
-extension StoreReader {
-    /// Returns the `VectorRow` of each record whose text has no vectors of the model, oldest first.
-    public func recordRows(withoutVectorsOf model: String) throws(StoreError) -> [Int64] {
-        guard database.has(.records) else { return [] }
-        return try database.rows(
-            """
-            SELECT version FROM record_texts
-            WHERE NOT EXISTS (SELECT 1 FROM passages WHERE row = -version AND model = ?1) ORDER BY version
-            """, [.text(model)]
-        ) { VectorRow.ofRecord($0.int64(0)) }
-    }
-}

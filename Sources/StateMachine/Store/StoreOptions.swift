@@ -54,15 +54,3 @@ public struct StoreOptions: Hashable, Sendable {
 
     public init() {}
 }
-
-/// Identifies an embedding model. Only vectors of the same model can be compared.
-public struct VectorModel: Hashable, Sendable {
-    /// The model identifier that is stored with each vector.
-    public var tag: String
-    /// The number of components in a vector.
-    public var dimension: Int
-    public init(tag: String, dimension: Int) {
-        self.tag = tag
-        self.dimension = dimension
-    }
-}

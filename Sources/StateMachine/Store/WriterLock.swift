@@ -53,7 +53,7 @@ final class WriterLock: Sendable {
     func announceRecall(within reach: RecallReach) -> (acknowledged: UInt64, needsCommit: Bool) {
         state.withLock { state in
             state.lastReach = reach
-            return (state.acknowledgedIndex, state.written.overlaps(reach))
+            return (state.acknowledgedIndex, state.written.overlaps(reach.ranges))
         }
     }
 
@@ -70,7 +70,7 @@ final class WriterLock: Sendable {
     func recordBatch(_ written: WrittenNamespaces) -> Bool {
         state.withLock { state in
             state.written.formUnion(written)
-            let wasRecalled = state.lastReach.take().map(written.overlaps) ?? false
+            let wasRecalled = state.lastReach.take().map { written.overlaps($0.ranges) } ?? false
             return exchange(&state.wasRead, with: false) || wasRecalled
         }
     }

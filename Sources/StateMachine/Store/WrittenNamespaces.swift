@@ -43,7 +43,7 @@ struct WrittenNamespaces {
         ancestors.formUnion(other.ancestors)
     }
 
-    func overlaps(_ reach: RecallReach) -> Bool {
-        includesAll || reach.ranges.contains { names.contains($0.root) || $0.isSubtree && ancestors.contains($0.root) }
+    func overlaps(_ ranges: [NamespaceRange]) -> Bool {
+        includesAll || ranges.contains { names.contains($0.root) || $0.isSubtree && ancestors.contains($0.root) }
     }
 }

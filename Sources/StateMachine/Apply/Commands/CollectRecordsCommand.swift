@@ -62,15 +62,3 @@ extension RecordWriter {
         }
     }
 }
-
-extension StoreReader {
-    /// Whether a `CollectRecordsCommand` has work to do.
-    /// - Parameter now: the current time, or nil to disregard expired records.
-    public func hasRecordsToCollect(at now: Int64?) throws(StoreError) -> Bool {
-        guard database.has(.records) else { return false }
-        return try database.row(
-            "SELECT 1 FROM record_sweeps UNION ALL SELECT 1 FROM records WHERE expires_at <= ?1",
-            [.integer(fleet?.isMoving == true ? .min : now ?? .min)]
-        ) { _ in true } ?? false
-    }
-}

@@ -25,14 +25,6 @@ public struct EnterFleetCommand: CommandDefinition {
     }
 }
 
-extension StoreReader {
-    /// Returns why this cluster cannot become a further shard of a fleet, or nil if it can.
-    /// - Parameter id: Nil if that fleet has not been founded yet.
-    public func obstacle(toJoining id: UInt64?) throws(StoreError) -> String? {
-        try database.obstacle(toEntering: id, asRoot: false, fleet)
-    }
-}
-
 extension Database {
     /// The tables that a new shard must have no rows in, and what users call their rows.
     private static let contents = [
@@ -41,7 +33,7 @@ extension Database {
         ("registers", "registers"),
     ]
 
-    fileprivate func obstacle(
+    func obstacle(
         toEntering id: UInt64?, asRoot isRoot: Bool, _ present: FleetState?
     ) throws(StoreError) -> String? {
         if let present, present.ownShard != nil {

@@ -38,25 +38,3 @@ public struct SignedLinkCommand: CommandDefinition {
         return outcome
     }
 }
-
-extension StoreReader {
-    func withSignatures(_ links: [Link]) throws(StoreError) -> [Link] {
-        guard database.has(.accessKeys), !links.isEmpty,
-            try database.integer("SELECT EXISTS (SELECT 1 FROM link_signatures)") == 1
-        else {
-            return links
-        }
-        let statement = try database.statement(
-            "SELECT signer, signature FROM link_signatures WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
-        var signed = links
-        for (position, link) in links.enumerated() {
-            defer { statement.reset() }
-            try statement.bind(
-                LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation).values)
-            if try statement.step() {
-                signed[position].signature = MemorySignature(signer: statement.text(0), bytes: statement.blob(1))
-            }
-        }
-        return signed
-    }
-}

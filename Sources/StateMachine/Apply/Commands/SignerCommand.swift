@@ -80,20 +80,3 @@ extension Signer {
         return try statement.step() ? Signer(statement) : nil
     }
 }
-
-extension StoreReader {
-    /// Returns the signer with this name, even if it is revoked.
-    public func signer(named name: String) throws(StoreError) -> Signer? {
-        database.has(.accessKeys) ? try Signer.named(name, in: database) : nil
-    }
-
-    /// Returns all signers, including revoked ones, ordered by name.
-    public func signers() throws(StoreError) -> [Signer] {
-        guard database.has(.accessKeys) else { return [] }
-        let statement = try database.statement("SELECT name, public_key, revoked FROM signers ORDER BY name")
-        defer { statement.reset() }
-        var found: [Signer] = []
-        while try statement.step() { found.append(Signer(statement)) }
-        return found
-    }
-}

@@ -175,21 +175,3 @@ extension Database {
         try row("SELECT \(ArchiveInfo.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchiveInfo($0) }
     }
 }
-
-extension StoreReader {
-    /// Returns the peer's rows that would change this store, or that show that the peer needs a correction.
-    /// - Parameter now: the reader's current time as RFC 3339 text.
-    public func rowsToMerge(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
-        guard database.has(.changeStream) else { return memories }
-        let planner = MergePlanner(database: database, now: now)
-        var relevant: [Memory] = []
-        for incoming in memories {
-            switch try planner.step(for: incoming) {
-            case .ignore: continue
-            case .rejectArchived(let info) where !info.shouldResend: continue
-            default: relevant.append(incoming)
-            }
-        }
-        return relevant
-    }
-}

@@ -37,21 +37,6 @@ extension Database {
     }
 }
 
-extension StoreReader {
-    /// Returns the time at which a memory was archived, or that of its last write if that is later.
-    public func archivingTime(of id: String) throws(StoreError) -> PresenceTime? {
-        let time = try database.row("SELECT archived_at, updated_at FROM archive WHERE id = ?1", [.text(id)]) {
-            Timestamp.latest($0.text(0), $0.text(1))
-        }
-        return time.flatMap { Timestamp.parse($0) }.map { PresenceTime(id: id, nanoseconds: $0) }
-    }
-
-    /// Returns the time at which a live memory was revived or a deleted one was deleted.
-    public func presenceTime(of id: String) throws(StoreError) -> PresenceTime? {
-        try database.presenceTime(of: id).map { PresenceTime(id: id, nanoseconds: $0) }
-    }
-}
-
 extension ApplyContext {
     /// Whether this store sends its changes to federation peers. A store without any skips the bookkeeping for them.
     var isFederated: Bool { meta.has(.mergeAndAuthFixes) && !peerProgress.peers.isEmpty }

@@ -12,59 +12,17 @@ extension PresenceTime {
     }
 
     /// The id under which a store records that it replaced or cleared this standard. It is not sent to peers.
-    fileprivate static func id(ofFormerStandard memoryID: String, in namespace: String) -> String {
+    static func id(ofFormerStandard memoryID: String, in namespace: String) -> String {
         id(ofStandard: namespace + "\u{1F}" + memoryID)
     }
 }
 
 extension Database {
     /// A standard that was set before the store had peers has only the time in its row.
-    fileprivate func standardTime(of namespace: String) throws(StoreError) -> Int64? {
+    func standardTime(of namespace: String) throws(StoreError) -> Int64? {
         if let time = try presenceTime(of: PresenceTime.id(ofStandard: namespace)) { return time }
         let text = try row("SELECT updated_at FROM standards WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
         return text.flatMap { Timestamp.parse($0) }
-    }
-}
-
-extension StoreReader {
-    /// Returns when the standard of a namespace was last set or cleared, or nil below feature level 14.
-    public func standardTime(of namespace: String, ifUnknown fallback: Int64) throws(StoreError) -> PresenceTime? {
-        guard database.has(.laterStandardWins) else { return nil }
-        let time = try database.standardTime(of: namespace)
-        return PresenceTime(id: PresenceTime.id(ofStandard: namespace), nanoseconds: time ?? fallback)
-    }
-
-    /// Whether the memory that a peer knows by this id is the namespace's standard.
-    public func isStandard(_ id: String, of namespace: String) throws(StoreError) -> Bool {
-        guard let own = try standardBinding(of: namespace)?.memoryID else { return false }
-        return try ids(forPeerID: id).contains { $0.hasSameBytes(as: own) }
-    }
-
-    /// Whether that memory is or was the namespace's standard. One that was replaced below feature level 14, or before the
-    /// store had peers, is known only while the audit log has the change that set it.
-    public func wasEverStandard(_ id: String, of namespace: String) throws(StoreError) -> Bool {
-        let sql =
-            "SELECT 1 FROM changes WHERE id = ?1 AND other = ?2 AND kind = \(ChangeKind.standardSet.rawValue) LIMIT 1"
-        for id in try ids(forPeerID: id) {
-            if try database.presenceTime(of: PresenceTime.id(ofFormerStandard: id, in: namespace)) != nil {
-                return true
-            }
-            if try database.row(sql, [.text(namespace), .text(id)], { _ in true }) != nil { return true }
-        }
-        return try isStandard(id, of: namespace)
-    }
-
-    /// Returns the number of the change that last set or cleared the namespace's standard, if the audit log has it.
-    public func lastStandardChange(_ kind: ChangeKind, of namespace: String) throws(StoreError) -> Int64? {
-        try database.row(
-            "SELECT number FROM changes WHERE id = ?1 AND kind = \(kind.rawValue) ORDER BY number DESC LIMIT 1",
-            [.text(namespace)]
-        ) { $0.int64(0) }
-    }
-
-    /// The id itself, and that of the memory into which it was merged by title.
-    private func ids(forPeerID id: String) throws(StoreError) -> [String] {
-        [id, try database.holderID(of: id)].compactMap(\.self)
     }
 }
 

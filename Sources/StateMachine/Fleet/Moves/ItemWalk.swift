@@ -1,4 +1,4 @@
-// Finds the items of a subtree in the order of their keys, and reads their rows.
+// Finds the items of a subtree in the order of their keys.
 //
 // The walk goes from namespace to namespace through each table's own index, so its cost depends on the size of the
 // subtree and not on that of the store.
@@ -186,7 +186,6 @@ extension Database {
     private static let historySQL = """
         SELECT \(Table.placedChanges.columns.joined(separator: ", ")), \(Change.versionSQL) \(historyClauses)
         """
-    private static let memorySQL = "SELECT \(MemoryRow.columns) FROM memories WHERE \(ApplyStatements.exactID)"
 
     /// Returns the changes that made one version of a memory, as rows of `Table.versionedChanges`.
     func historyRows(of key: ItemKey) throws(StoreError) -> [MovedItem.Row] {
@@ -198,38 +197,6 @@ extension Database {
             return true
         }
         return found
-    }
-
-    func item(_ key: ItemKey) throws(StoreError) -> MovedItem {
-        var item = MovedItem(key: key)
-        func add(_ selections: [RowSelection], of value: Value) throws(StoreError) {
-            for selection in selections {
-                item.rows += try rows(selection.rowsSQL, [value]) { MovedItem.Row(selection.table, $0) }
-            }
-        }
-        if key.isVersion {
-            item.rows = try historyRows(of: key)
-            for (index, row) in item.rows.enumerated() where row.values[ChangeColumns.detail] == .null {
-                let kind = ChangeKind(rawValue: .init(clamping: row.values[ChangeColumns.kind].asInteger))
-                guard kind != .stored, kind != .restored, row.values[ChangeColumns.origin] != .text(Change.copied)
-                else { continue }
-                let wasStandard = try clearedStandard(withRemoval: row.values[0].asInteger)
-                item.rows[index].values[ChangeColumns.detail] = .text(
-                    wasStandard ? Change.wasStandard : Change.wasOrdinary)
-            }
-        } else if key.kind == .record {
-            guard let found = try recordRow(of: key), found.isLive else { return item }
-            var record = found.record
-            try loadContent(of: &record)
-            record.vectors = try ownVectors(record.version)
-            item.record = record
-            try add(RowSelection.vectors, of: .integer(VectorRow.ofRecord(record.version)))
-        } else if key.kind == .live, let live = try row(Self.memorySQL, [.text(key.id)], { MemoryRow($0) }) {
-            item.memory = live.memory
-            try add(RowSelection.vectors, of: .integer(live.row))
-        }
-        if !key.isVersion { try add(RowSelection.carried(with: key.kind), of: .text(key.id)) }
-        return item
     }
 
     /// An expired record counts as live here, so that the rows of a move do not depend on a clock.

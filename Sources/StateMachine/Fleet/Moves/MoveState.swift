@@ -172,35 +172,3 @@ extension ApplyContext {
         if state != fleet { try save(state) }
     }
 }
-
-extension StoreReader {
-    /// Returns this shard's part in the last move that it has joined.
-    public func movePart() throws(StoreError) -> MovePart? { fleet == nil ? nil : try database.movePart() }
-
-    /// Returns a move that the root remembers.
-    /// - Parameter number: nil for the latest move.
-    public func move(_ number: UInt64?) throws(StoreError) -> Move? { fleet == nil ? nil : try database.move(number) }
-
-    /// Returns the move that the root has begun and not finished.
-    public func runningMove() throws(StoreError) -> Move? { try move(nil).flatMap { $0.state == .running ? $0 : nil } }
-
-    /// On the root, returns a shard that owned nothing after a move below feature level 13, and was the target of a
-    /// later move. In between, it may have been removed and its name given to another cluster, which nothing records.
-    /// If the root does not remember all those moves, it returns its own name.
-    public func possiblyReusedShardName() throws(StoreError) -> String? {
-        guard let fleet, fleet.isRoot, fleet.recovery.upgradedAfterMove != 0 else { return nil }
-        let lastLegacyMove = fleet.recovery.upgradedAfterMove ?? fleet.map.version
-        let moves = try database.rows("SELECT body FROM moves ORDER BY number", []) { row throws(StoreError) in
-            try Move(stored: row.blob(0))
-        }
-        var map = FleetMap(root: fleet.map.root)
-        var emptied: Set<String> = []
-        for move in moves {
-            if emptied.contains(move.plan.target) { return move.plan.target }
-            guard move.plan.number <= lastLegacyMove, move.state != .aborted else { continue }
-            map = move.plan.applied(to: map)
-            if !map.owners(within: nil).contains(move.plan.source) { emptied.insert(move.plan.source) }
-        }
-        return moves.count(where: { $0.plan.number <= lastLegacyMove }) < lastLegacyMove ? fleet.shardName : nil
-    }
-}

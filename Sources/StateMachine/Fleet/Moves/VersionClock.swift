@@ -64,15 +64,6 @@ extension Change {
     }
 }
 
-extension StoreReader {
-    /// Returns the `deliveryNumber` of a dead letter, or the number of its change if that is no longer kept.
-    public func deliveryNumber(of letter: DeadLetter) throws(StoreError) -> Int64 {
-        let sql = "SELECT \(database.changeColumns(before: "NULL")) FROM changes WHERE number = ?1"
-        let change = try database.row(sql, [.integer(letter.change)]) { row throws(StoreError) in try Change(row) }
-        return change?.deliveryNumber ?? letter.change
-    }
-}
-
 /// The counters of the source that must not go back for what moves.
 struct MoveCounters: CommandBody {
     var version: UInt64 = 0

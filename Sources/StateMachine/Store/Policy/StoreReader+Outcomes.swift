@@ -1,0 +1,33 @@
+// Looks up the stored outcomes of idempotency keys.
+
+extension StoreReader {
+    /// Returns the outcome that is kept under a caller's idempotency key, whatever its request was.
+    ///
+    /// A hidden one does not count, because the cleanup after a move may remove it before a retry is applied.
+    func keptOutcome(key: String, of caller: String?) throws(StoreError) -> (outcome: Outcome, endsAt: Int64)? {
+        let owned = "\(key)\n\(Idempotency.owner(caller ?? ""))"
+        let column = fleet?.hidesRows == true ? "namespace" : "NULL"
+        let sql = """
+            SELECT outcome, \(column), logged_at, (SELECT session_ttl FROM meta) FROM sessions WHERE key IN (?1, ?2)
+            ORDER BY number LIMIT 1
+            """
+        let found = try database.row(sql, [.text(owned), .text(key)]) {
+            ($0.blob(0), $0.optionalText(1), Timestamp.adding(seconds: $0.int64(3), to: $0.int64(2)))
+        }
+        guard let (bytes, namespace, end) = found else { return nil }
+        if let namespace, fleet?.owns(namespace) == false { return nil }
+        do throws(CodecError) { return (try OutcomeCodec.decode(bytes), end) } catch {
+            throw StoreError(doing: "read a stored outcome", message: "\(error)")
+        }
+    }
+
+    /// The index of the entry that first carried this request; nil if it has no idempotency key, or that has expired.
+    public func firstIndex(of envelope: CommandEnvelope) throws(StoreError) -> UInt64? {
+        guard let bare = envelope.idempotency else { return nil }
+        let number = try database.row(
+            "SELECT number FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1",
+            [.text(bare.owned(by: envelope).key), .text(bare.key)]
+        ) { $0.int64(0) }
+        return number.map { UInt64(bitPattern: $0) }
+    }
+}
