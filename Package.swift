@@ -72,7 +72,7 @@ let raft: [Target] = [
         path: "Sources/Raft/TCP"),
 ]
 
-/// The SQLite store that applies the log, and its vector index.
+/// The replicated rules, the SQLite store that runs them and serves reads, and its vector index.
 let stateMachine: [Target] = [
     .target(
         name: "CPageChecksums", dependencies: ["CChecksum", "CSQLite"], path: "Sources/StateMachine/CPageChecksums"),
@@ -81,8 +81,12 @@ let stateMachine: [Target] = [
         name: "VectorIndex", dependencies: ["CChecksum", "CVectorKernels"], path: "Sources/StateMachine/VectorIndex"),
     .target(
         name: "StateMachine",
-        dependencies: ["CPageChecksums", "CSQLite", "Failpoint", "JSON", "MnemeCrypto", "TextFormats", "VectorIndex"],
-        path: "Sources/StateMachine", exclude: ["CPageChecksums", "CVectorKernels", "VectorIndex"]),
+        dependencies: ["CPageChecksums", "CSQLite", "JSON", "MnemeCrypto", "TextFormats", "VectorIndex"],
+        path: "Sources/StateMachine", exclude: ["CPageChecksums", "CVectorKernels", "Store", "VectorIndex"]),
+    .target(
+        name: "Store",
+        dependencies: ["CPageChecksums", "CSQLite", "Failpoint", "JSON", "StateMachine", "TextFormats", "VectorIndex"],
+        path: "Sources/StateMachine/Store"),
 ]
 
 /// Model inference and model downloads.
@@ -107,14 +111,14 @@ let client: [Target] = [
 
 /// One running node: its interfaces, operations and background jobs.
 let server: [Target] = [
-    .target(name: "RaftAdapter", dependencies: ["Raft", "StateMachine"], path: "Sources/Server/RaftAdapter"),
-    .target(name: "Service", dependencies: ["RaftCore", "Retry", "StateMachine"], path: "Sources/Server/Service"),
+    .target(name: "RaftAdapter", dependencies: ["Raft", "Store"], path: "Sources/Server/RaftAdapter"),
+    .target(name: "Service", dependencies: ["RaftCore", "Retry", "Store"], path: "Sources/Server/Service"),
     .target(name: "Gossip", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Gossip"),
     .target(
         name: "Operations",
         dependencies: [
             "BackupFormat", "Embedding", "Gossip", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Retry", "Service",
-            "StateMachine", "TextFormats", "Version", logging, nioCore, nioPosix,
+            "Store", "TextFormats", "Version", logging, nioCore, nioPosix,
         ],
         path: "Sources/Server/Operations"),
     .target(name: "APICodec", dependencies: ["HTTPServer", "JSON", "Operations"], path: "Sources/Server/APICodec"),
@@ -134,14 +138,14 @@ let server: [Target] = [
     .target(
         name: "Federation",
         dependencies: [
-            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Retry", "Service", "StateMachine",
+            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Retry", "Service", "Store",
             "TextFormats", "TLS", logging, nioCore,
         ], path: "Sources/Server/Federation"),
     .target(name: "Fleet", dependencies: ["MnemeHTTPClient", "Operations", nioCore], path: "Sources/Server/Fleet"),
     .target(
         name: "Webhooks",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Retry", "Service", "StateMachine", "TLS", logging, nioCore,
+            "JSON", "MnemeHTTPClient", "Operations", "Retry", "Service", "Store", "TLS", logging, nioCore,
             nioPosix,
         ], path: "Sources/Server/Webhooks"),
     .target(
@@ -149,7 +153,7 @@ let server: [Target] = [
         dependencies: [
             "API", "BackupFormat", "CAffinity", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
             "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Retry", "Service",
-            "StateMachine",
+            "Store",
             "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
@@ -220,14 +224,14 @@ let commandLine: [Target] = [
     .target(
         name: "Drills", dependencies: ["Client", "ClusterTools", "JSON", "Posix", "Randomness", nioCore, nioPosix],
         path: "Sources/CLI/Drills"),
-    .target(name: "Benchmarks", dependencies: ["RaftCore", "StateMachine"], path: "Sources/CLI/Benchmarks"),
+    .target(name: "Benchmarks", dependencies: ["RaftCore", "Store"], path: "Sources/CLI/Benchmarks"),
     .executableTarget(
         name: "mneme",
         dependencies: [
             "BackupFormat", "Benchmarks", "CAllocator", "Client", "ClusterTools", "Doctor", "Drills", "Embedding",
             "Failpoint", "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "Mining", "MnemeCrypto",
             "ModelHub", "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry",
-            "Server", "StateMachine", "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser,
+            "Server", "Store", "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser,
             logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants, linkerSettings: allocator),
     .target(
@@ -254,26 +258,26 @@ let faultInjection: [Target] = [
         name: "GossipSimulation", dependencies: ["Gossip", "RaftCore", "StateMachine"],
         path: "jepsen-like/Simulator/Gossip"),
     .target(
-        name: "StoreSimulation", dependencies: ["CSQLite", "JSON", "Raft", "RaftAdapter", "Simulator", "StateMachine"],
+        name: "StoreSimulation", dependencies: ["CSQLite", "JSON", "Raft", "RaftAdapter", "Simulator", "Store"],
         path: "jepsen-like/Simulator/Store"),
     .target(
         name: "MeshSimulator",
         dependencies: [
             "API", "Federation", "HistoryCheckers", "HTTPServer", "JSON", "LegacyPeer", "LocalStore", "MnemeHTTPClient",
-            "Operations", "RaftCore", "Service", "StateMachine", nioCore,
+            "Operations", "RaftCore", "Service", "Store", nioCore,
         ], path: "jepsen-like/MeshSimulator"),
     .target(
         name: "FleetSimulator",
         dependencies: [
             "API", "HTTPServer", "JSON", "LocalStore", "Operations", "RaftCore", "Service", "SimulationCheckers",
-            "StateMachine",
+            "Store",
         ], path: "jepsen-like/FleetSimulator"),
-    .target(name: "LocalStore", dependencies: ["Service", "StateMachine"], path: "jepsen-like/LocalStore"),
+    .target(name: "LocalStore", dependencies: ["Service", "Store"], path: "jepsen-like/LocalStore"),
     .target(name: "ModelChecker", dependencies: ["RaftCore"], path: "jepsen-like/ModelChecker", swiftSettings: mutants),
     .target(
         name: "Fuzzers",
         dependencies: [
-            "API", "HTTPServer", "JSON", "LocalStore", "Operations", "Raft", "Randomness", "Service", "StateMachine",
+            "API", "HTTPServer", "JSON", "LocalStore", "Operations", "Raft", "Randomness", "Service", "Store",
             "StoreSimulation",
         ], path: "jepsen-like/Fuzzers"),
     .target(
@@ -300,7 +304,7 @@ let faultInjection: [Target] = [
         name: "mneme-sim",
         dependencies: [
             "Combinations", "FleetSimulator", "Fuzzers", "GossipSimulation", "MeshSimulator", "ModelChecker", "Raft",
-            "RaftCore", "Simulator", "StateMachine", "StoreSimulation", argumentParser,
+            "RaftCore", "Simulator", "Store", "StoreSimulation", argumentParser,
         ], path: "jepsen-like/Tools/mneme-sim", swiftSettings: mutants),
     .executableTarget(
         name: "mneme-former-peer", dependencies: ["LegacyPeer", argumentParser],
@@ -323,14 +327,15 @@ let tests: [Target] = [
         name: "TestSupport",
         dependencies: [
             "API", "Client", "ClusterTools", "HTTPServer", "JSON", "LocalStore", "MCP", "MnemeCrypto", "Operations",
-            "Posix", "Raft", "Randomness", "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
+            "Posix", "Raft", "Randomness", "Server", "Service", "StateMachine", "Store", "Webhooks", logging, nioCore,
+            nioPosix,
         ]),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "GossipSimulation", "StateMachine"]),
     .testTarget(
         name: "APITests",
         dependencies: [
             "API", "Client", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Raft", "Server", "Service",
-            "StateMachine", "TestSupport", "TextFormats", "Webhooks", logging,
+            "StateMachine", "Store", "TestSupport", "TextFormats", "Webhooks", logging,
         ]),
     .testTarget(
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
@@ -353,7 +358,7 @@ let tests: [Target] = [
     .testTarget(
         name: "FederationTests",
         dependencies: [
-            "Federation", "HTTPServer", "JSON", "LegacyPeer", "MnemeHTTPClient", "Operations", "StateMachine",
+            "Federation", "HTTPServer", "JSON", "LegacyPeer", "MnemeHTTPClient", "Operations", "Store",
             "TestSupport", "TLS", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "FleetTests", dependencies: ["Fleet", "HTTPServer", "Operations", "TestSupport", nioPosix]),
@@ -385,9 +390,9 @@ let tests: [Target] = [
     .testTarget(
         name: "ModelHubTests",
         dependencies: [
-            "ClusterTools", "Embedding", "ModelHub", "Posix", "RaftCore", "StateMachine", "TestSupport", "TextFormats",
+            "ClusterTools", "Embedding", "ModelHub", "Posix", "RaftCore", "Store", "TestSupport", "TextFormats",
         ]),
-    .testTarget(name: "OperationsTests", dependencies: ["Operations", "Retry", "StateMachine"]),
+    .testTarget(name: "OperationsTests", dependencies: ["Operations", "Retry", "Store"]),
     .testTarget(name: "PersonalNodeTests", dependencies: ["Client", "HTTPServer", "PersonalNode", "TestSupport"]),
     .testTarget(name: "RaftCoreTests", dependencies: ["InvariantCheckers", "RaftCore"], exclude: ["Dialogues"]),
     .testTarget(
@@ -402,18 +407,20 @@ let tests: [Target] = [
             "API", "CAffinity", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON",
             "MnemeHTTPClient",
             "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Randomness", "Server", "Service", "StateMachine",
+            "Store",
             "TestSupport", "Version", logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
     .testTarget(
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
     .testTarget(
-        name: "StateMachineTests", dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "VectorIndex"],
+        name: "StateMachineTests",
+        dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "Store", "VectorIndex"],
         exclude: ["Releases/Logs"]),
     .testTarget(
         name: "StoreSimulationTests",
         dependencies: [
-            "FleetSimulator", "JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine",
+            "FleetSimulator", "JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine", "Store",
             "StoreSimulation",
         ],
         exclude: ["Fixtures"]),
@@ -425,7 +432,8 @@ let tests: [Target] = [
     .testTarget(
         name: "WebhooksTests",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "TestCertificates", "TestSupport", "TLS",
+            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "Store", "TestCertificates",
+            "TestSupport", "TLS",
             "Webhooks", nioCore, nioHTTP, nioPosix,
         ]),
 ]
@@ -460,7 +468,8 @@ let package = Package(
 // keep its old layout, and crash.
 let reexports: KeyValuePairs = [
     "MnemeClient": "Client", "Client": "MnemeHTTPClient", "Raft": "RaftCore", "Federation": "LegacySync",
-    "Operations": "Service", "Operations": "StateMachine", "StateMachine": "MnemeCrypto", "StateMachine": "TextFormats",
+    "Operations": "Service", "Operations": "Store", "Store": "StateMachine", "StateMachine": "MnemeCrypto",
+    "StateMachine": "TextFormats",
 ]
 for target in package.targets {
     for (module, exported) in reexports {

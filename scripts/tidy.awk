@@ -65,8 +65,7 @@ FNR == 1 {
     lines = 0; depth = 0; inText = 0; excused = 0; functions = 0; unproven = 0; hashesExcused = 0; pending = 0; previous = ""; inHead = 1
     isTest = file ~ /^Tests\//
     isCore = file ~ /^Sources\/(Raft\/Core|Support\/Randomness)\//
-    # Any file of the module may extend ApplyContext. The two exceptions time work that is not replicated.
-    isApply = file ~ /^Sources\/StateMachine\// && file !~ /\/(VectorIndexingJob|PinnedRead)\.swift$/
+    isApply = file ~ /^Sources\/StateMachine\// && file !~ /^Sources\/StateMachine\/Store\//
     functionLimit = isTest ? 80 : 60
     headSeen = 0
 }
@@ -116,6 +115,8 @@ FNR == 1 {
         report("impure", FNR, "time and chance come in as input here")
     if ((isCore || isApply) && code ~ /(\.random\(|\.shuffled?\(|\.randomElement\()/ && code !~ /using:/)
         report("impure", FNR, "randomness comes from an injected generator here")
+    if ((isCore || isApply) && code ~ /(^|[^A-Za-z])(Thread[ .(]|Task[ .(<]|Dispatch[A-Z]|pthread_|async[ (]|await )/)
+        report("impure", FNR, "this code runs on its caller's thread")
 
     if (match(code, /(^|[ \t])import [A-Za-z0-9_]+$/)) checkImport(substr(code, match(code, /[A-Za-z0-9_]+$/)))
     if (file ~ /^Sources\/(Server\/(API|APICodec|MCP)|CLI\/MCPRelay)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)

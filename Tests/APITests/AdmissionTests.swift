@@ -1,7 +1,7 @@
 import HTTPServer
 import JSON
 import Service
-import StateMachine
+import Store
 import Testing
 
 @testable import TestSupport

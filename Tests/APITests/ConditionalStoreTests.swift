@@ -1,6 +1,6 @@
 import HTTPServer
 import JSON
-import StateMachine
+import Store
 import Testing
 
 @testable import TestSupport

@@ -1,5 +1,5 @@
 import JSON
-import StateMachine
+import Store
 import Testing
 
 @testable import TestSupport

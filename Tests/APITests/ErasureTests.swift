@@ -2,6 +2,7 @@ import JSON
 import Testing
 
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// The erasure routes, on a node whose only other member, node 2, reports what a test tells it to.

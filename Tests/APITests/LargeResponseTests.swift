@@ -1,6 +1,6 @@
 import HTTPServer
 import JSON
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

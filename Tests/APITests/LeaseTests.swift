@@ -6,6 +6,7 @@ import Testing
 @testable import MCP
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Leases and guarded writes, through the HTTP API and MCP, on a clock that the tests move.

@@ -4,6 +4,7 @@ import Testing
 @testable import API
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// `query` in a read of records, on a node without a model.

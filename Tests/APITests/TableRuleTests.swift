@@ -5,6 +5,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Export and erasure treat every table as it declares. `fill` must reach each table that is exported or erased.

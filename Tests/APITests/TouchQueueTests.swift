@@ -1,7 +1,7 @@
 import Logging
 import Raft
 import Service
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

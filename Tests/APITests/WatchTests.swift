@@ -7,6 +7,7 @@ import Testing
 @testable import Operations
 @testable import Service
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// `GET /api/v2/watch` sends each visible change once and in order, or says why it cannot.

@@ -2,7 +2,7 @@ import JSON
 import LegacyPeer
 import MnemeHTTPClient
 import NIOCore
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

@@ -1,5 +1,5 @@
 import NIOPosix
-import StateMachine
+import Store
 import Testing
 
 @testable import Federation

@@ -1,7 +1,7 @@
 import JSON
 import MnemeHTTPClient
 import NIOCore
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

@@ -2,7 +2,7 @@ import ClusterTools
 import Foundation
 import Posix
 import RaftCore
-import StateMachine
+import Store
 import Synchronization
 import Testing
 import TextFormats

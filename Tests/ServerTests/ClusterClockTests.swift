@@ -1,5 +1,5 @@
 import Raft
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Server
 @testable import StateMachine
+@testable import Store
 
 /// The election history and the leader's state digest, as `LeaderMonitor` records them.
 struct LeaderMonitorTests {

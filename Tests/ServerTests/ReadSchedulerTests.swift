@@ -1,5 +1,5 @@
 import Dispatch
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

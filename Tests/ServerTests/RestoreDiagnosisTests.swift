@@ -1,6 +1,6 @@
 import Foundation
 import Raft
-import StateMachine
+import Store
 import Testing
 
 @testable import Server

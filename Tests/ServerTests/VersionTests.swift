@@ -1,5 +1,5 @@
 import Foundation
-import StateMachine
+import Store
 import Testing
 import Version
 

@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Access counts in their own table, with `TouchTargets`, behave as those in the rows of `memories`.
 @Suite struct AccessCountTests {

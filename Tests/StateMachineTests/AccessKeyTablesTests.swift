@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// The tables of feature level 5 (access keys) survive a restart and stay bounded.
 @Suite struct AccessKeyTablesTests {

@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Search and `compat` recall skip rows based on in-memory score bounds, yet return the same results as scoring every
 /// row.

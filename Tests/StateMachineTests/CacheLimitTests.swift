@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// What the caches drop when they are full.
 @Suite struct CacheLimitTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// A large store fills its caches before recalls miss them.
 @Suite struct CachePreloadTests {

@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Encoding and decoding of commands and outcomes.
 @Suite struct CodecTests {

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// Crashes and failures: catalogue bugs 51 to 54 and 57.
 @Suite struct CrashTests {

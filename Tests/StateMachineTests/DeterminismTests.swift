@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// The same log produces the same state, however it is split into batches.
 @Suite struct DeterminismTests {

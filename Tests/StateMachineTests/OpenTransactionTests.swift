@@ -3,6 +3,7 @@ import Synchronization
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// Transactions that stay open after their entries are acknowledged: visibility to readers, commit triggers and
 /// recovery from failures.

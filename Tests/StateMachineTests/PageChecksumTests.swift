@@ -2,6 +2,7 @@ import Foundation
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// Detection of silent disk corruption: every database page is verified against its checksum when it is read.
 @Suite struct PageChecksumTests {

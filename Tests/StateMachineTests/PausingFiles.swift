@@ -2,6 +2,7 @@ import CSQLite
 import Foundation
 
 @testable import StateMachine
+@testable import Store
 
 /// The real file system, on which a checkpoint can be paused just after it has read the header of the WAL index.
 ///

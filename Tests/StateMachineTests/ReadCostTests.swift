@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Reads whose cost must not grow with the size of the store. Cost is measured in SQLite VM instructions, not time.
 @Suite struct ReadCostTests {

@@ -2,6 +2,7 @@ import Synchronization
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// Lookups, lists, similar titles, statistics, and the connection pool.
 @Suite struct ReaderTests {

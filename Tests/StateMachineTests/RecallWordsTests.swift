@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// Query terms: their inflected forms, which terms are searched, and which rows they match.
 @Suite struct RecallWordsTests {

@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Reads whose cost must follow the rows that they can match, and whose results must equal those of the general plans.
 /// Cost is measured in SQLite VM instructions. Visiting a row takes at least three.

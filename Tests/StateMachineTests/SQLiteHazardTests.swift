@@ -3,6 +3,7 @@ import Foundation
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// The store avoids the known ways in which SQLite loses commits, and serves nothing that is stale or unverified.
 @Suite(.serialized) struct SQLiteHazardTests {

@@ -3,6 +3,7 @@ import Testing
 import VectorIndex
 
 @testable import StateMachine
+@testable import Store
 
 /// After an erasure no file of the store contains the text, and a clean copy contains no removed text at all.
 @Suite struct ScrubTests {

@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// The lookups of similar titles that a store keeps in memory.
 @Suite struct SimilarTitlesTests {

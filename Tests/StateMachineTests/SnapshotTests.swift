@@ -2,6 +2,7 @@ import Foundation
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// A snapshot pins a state while apply continues, and is installed atomically.
 @Suite struct SnapshotTests {

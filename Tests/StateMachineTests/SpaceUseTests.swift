@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 import Testing
 
 /// Which commands a nearly full node still proposes.

@@ -3,6 +3,7 @@ import Synchronization
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// The store's files under concurrent readers, a full disk, and corruption in pages that no query reads.
 @Suite struct StoreFilesTests {

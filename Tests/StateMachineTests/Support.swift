@@ -5,6 +5,7 @@ import Foundation
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// A directory that is removed when this object is deallocated.
 final class TemporaryDirectory {

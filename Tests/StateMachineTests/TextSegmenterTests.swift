@@ -4,6 +4,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// `TextSegmenter` tokenizes stored text and queries with the same rules.
 @Suite struct TextSegmenterTests {

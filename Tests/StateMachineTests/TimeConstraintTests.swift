@@ -3,6 +3,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Parsing of time expressions in queries and memories, including text that only resembles a time.
 @Suite struct TimeConstraintTests {

@@ -5,6 +5,7 @@ import Testing
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
+@testable import Store
 
 /// Formatting and parsing of RFC 3339 timestamps.
 @Suite struct TimestampTests {

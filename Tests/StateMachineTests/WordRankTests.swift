@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// The keyword score of a row is the same however the row became a candidate.
 @Suite struct WordRankTests {

@@ -5,6 +5,7 @@ import StoreSimulation
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// A follower that applies the feed's pages ends equal to the part of the store that it may see, whatever commands ran
 /// between its pages.

@@ -1,7 +1,7 @@
 import Foundation
 import JSON
 import RaftAdapter
-import StateMachine
+import Store
 import Testing
 
 @testable import Raft

@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 import StoreSimulation
 import Testing
 

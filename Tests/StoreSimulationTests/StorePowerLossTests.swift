@@ -1,7 +1,7 @@
 import Raft
 import RaftAdapter
 import Simulator
-import StateMachine
+import Store
 import StoreSimulation
 import Testing
 

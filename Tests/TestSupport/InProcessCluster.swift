@@ -3,7 +3,7 @@ import ClusterTools
 import Foundation
 import Logging
 import Posix
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

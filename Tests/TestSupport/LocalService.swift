@@ -2,7 +2,7 @@ import Foundation
 import JSON
 import LocalStore
 import Randomness
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

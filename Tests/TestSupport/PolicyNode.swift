@@ -3,7 +3,7 @@ import Foundation
 import HTTPServer
 import JSON
 import NIOPosix
-import StateMachine
+import Store
 import Testing
 
 /// The node that the policy tests call. It has a fresh store and applies touches before a recall returns.

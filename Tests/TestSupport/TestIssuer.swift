@@ -2,6 +2,7 @@ import JSON
 
 @testable import MnemeCrypto
 @testable import StateMachine
+@testable import Store
 
 /// Signs tokens with any header and claims. JSON is written with single quotes.
 struct TestIssuer {

@@ -10,6 +10,7 @@ import Testing
 
 @testable import Service
 @testable import StateMachine
+@testable import Store
 @testable import Webhooks
 
 /// Wakes a waiting test at every event, so that it can check its condition again.

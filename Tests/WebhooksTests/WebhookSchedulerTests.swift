@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 @testable import Webhooks
 

@@ -3,7 +3,7 @@ import MnemeHTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import StateMachine
+import Store
 import Synchronization
 import TLS
 import TestCertificates

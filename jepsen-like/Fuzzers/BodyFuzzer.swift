@@ -3,7 +3,7 @@ import HTTPServer
 import JSON
 import LocalStore
 import Operations
-import StateMachine
+import Store
 
 /// Fuzzes every HTTP route with malformed requests.
 ///

@@ -1,5 +1,5 @@
 import LocalStore
-import StateMachine
+import Store
 
 /// Fuzzes every full-text query with arbitrary text.
 ///

@@ -1,5 +1,5 @@
 import Foundation
-import StateMachine
+import Store
 import Synchronization
 
 /// A store that has applied nothing but its feature level.

@@ -6,7 +6,7 @@ import MnemeHTTPClient
 import NIOCore
 import RaftCore
 import Service
-import StateMachine
+import Store
 
 /// Simulates a federation of two Mneme stores and two v0.6.3 nodes on virtual time.
 ///

@@ -65,10 +65,13 @@ def build(tree: Path, condition: str, arguments: list[str]) -> None:
     (tree / "Sources/recorder").mkdir()
     for source in HERE / "main.swift", TESTS / "RecordedLog.swift":
         shutil.copy(source, tree / "Sources/recorder")
+    modules = ["StateMachine", "StoreSimulation"]
+    if 'name: "Store"' in (tree / "Package.swift").read_text():
+        modules.append("Store")
     with open(tree / "Package.swift", "a") as manifest:
         manifest.write(
             'package.targets.append(.executableTarget(name: "recorder", '
-            f'dependencies: ["StateMachine", "StoreSimulation"], swiftSettings: [.define("{condition}")]))\n')
+            f'dependencies: {json.dumps(modules)}, swiftSettings: [.define("{condition}")]))\n')
     subprocess.run(
         ["scripts/swift", "build", "--package-path", tree, *arguments], check=True,
         env=os.environ | {"MNEME_WHOLE_MODULES": "1", "MNEME_TARGETS": ",".join([*TARGETS, "StoreSimulation"])})

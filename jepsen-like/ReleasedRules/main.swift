@@ -7,6 +7,11 @@ import Foundation
 import StateMachine
 import StoreSimulation
 
+// The recorder also compiles this file with releases that have no such module.
+#if canImport(Store)
+import Store
+#endif
+
 struct Request: Decodable {
     var entries: [String]
     var overrides: [String: Bool]

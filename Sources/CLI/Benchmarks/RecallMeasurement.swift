@@ -1,5 +1,5 @@
 import Foundation
-import StateMachine
+import Store
 
 /// Measures recall latency in a store of a given size, and the time to open that store.
 ///

@@ -7,7 +7,7 @@
 import Foundation
 import ClusterTools
 import RaftCore
-import StateMachine
+import Store
 
 enum ChosenMutant {
     /// Enables the mutant before the node starts. An unknown name is an error, because the test would prove nothing.

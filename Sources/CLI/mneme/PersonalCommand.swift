@@ -7,7 +7,7 @@ import LegacyCLI
 import PersonalNode
 import Posix
 import Server
-import StateMachine
+import Store
 
 /// `mneme personal`: manages the node that `mneme mcp` and the memory commands start on demand.
 struct PersonalCommand: ParsableCommand {

@@ -6,7 +6,7 @@ import Posix
 import Raft
 import RaftTCP
 import Server
-import StateMachine
+import Store
 
 /// `mneme restore`: creates a new cluster from a backup, or from a data directory or a copy of one.
 struct RestoreSubcommand: ParsableCommand {

@@ -3,7 +3,7 @@ import MnemeHTTPClient
 import NIOCore
 import Retry
 import Service
-import StateMachine
+import Store
 import TLS
 
 /// Replicates between this cluster and its federation peers: separate stores, either ai-memory v0.6.3 nodes or other

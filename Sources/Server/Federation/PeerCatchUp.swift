@@ -2,7 +2,7 @@ import Logging
 import Operations
 import Retry
 import Service
-import StateMachine
+import Store
 
 /// Pulls a peer's changes from `GET /sync/since` and merges them, as ai-memory v0.6.3 nodes do with each other.
 ///

@@ -3,7 +3,7 @@ import JSON
 import LegacySync
 import MnemeHTTPClient
 import Operations
-import StateMachine
+import Store
 
 /// Reads a peer's rows from `GET /sync/since` page by page, in order of `updated_at`.
 ///

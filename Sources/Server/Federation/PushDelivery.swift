@@ -2,7 +2,7 @@ import APICodec
 import JSON
 import LegacySync
 import MnemeHTTPClient
-import StateMachine
+import Store
 
 /// Sends items to one peer in batches and interprets its responses.
 ///

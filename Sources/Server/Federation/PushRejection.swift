@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// Why a peer did not accept an item of a push.
 enum PushRejection: Equatable {

@@ -1,5 +1,5 @@
 import Service
-import StateMachine
+import Store
 
 /// Delays the response to a write until a quorum of federated stores has it.
 ///

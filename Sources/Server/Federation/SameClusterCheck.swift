@@ -2,7 +2,7 @@ import JSON
 import MnemeHTTPClient
 import Retry
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// Detects a configured peer that is really a node of this cluster.

@@ -1,6 +1,6 @@
 import APICodec
 import JSON
-import StateMachine
+import Store
 
 /// Converts changes to push items. An item carries the current state of its object, not the state at the time of the
 /// change.

@@ -11,7 +11,7 @@ import Raft
 import RaftAdapter
 import RaftTCP
 import Service
-import StateMachine
+import Store
 import Webhooks
 
 /// Owns the threads, event loops and sockets of a running node, and shuts them down in a fixed order.

@@ -10,7 +10,7 @@ import Raft
 import RaftAdapter
 import RaftTCP
 import Retry
-import StateMachine
+import Store
 import TLS
 import WebConsole
 

@@ -1,7 +1,7 @@
 import Embedding
 import Glibc
 import NIOPosix
-import StateMachine
+import Store
 import Synchronization
 
 /// An embedding model. Calls take milliseconds and may be made from several threads concurrently.

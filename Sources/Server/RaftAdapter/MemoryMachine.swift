@@ -1,5 +1,5 @@
 import Raft
-import StateMachine
+import Store
 
 /// Adapts `MemoryStore` to Raft's `ReplicatedStateMachine` protocol.
 ///

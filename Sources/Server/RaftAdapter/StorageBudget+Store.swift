@@ -1,5 +1,5 @@
 import Raft
-import StateMachine
+import Store
 
 /// The store's limits, derived from the node's storage budget.
 extension StorageBudget {

@@ -1,5 +1,5 @@
 import Retry
-import StateMachine
+import Store
 import Synchronization
 
 /// Tells the watchers of one node when to read the change stream.

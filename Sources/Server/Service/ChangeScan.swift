@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// How far one bounded read of the change stream got.
 public struct ChangeScan: Sendable {

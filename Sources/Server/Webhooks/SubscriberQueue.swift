@@ -1,6 +1,6 @@
 import Retry
 import Service
-import StateMachine
+import Store
 
 /// One event to deliver, and its source.
 struct WebhookItem: Hashable, Sendable {

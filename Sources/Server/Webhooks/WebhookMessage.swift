@@ -1,5 +1,5 @@
 import JSON
-import StateMachine
+import Store
 
 /// The body and headers of a webhook request, including its signature.
 ///

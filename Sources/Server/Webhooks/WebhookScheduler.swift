@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// Decides which subscriptions send their next event, using one `SubscriberQueue` per subscription.
 ///

@@ -2,12 +2,12 @@
 ///
 /// The context holds the working copy of the counters between BEGIN and COMMIT. Every replica must reach the same
 /// state, so apply must not read a clock, use random numbers, or depend on batch boundaries.
-final class ApplyContext {
-    let database: Database
+package final class ApplyContext {
+    package let database: Database
     var statements: ApplyStatements
     var touchTargets = TouchTargets()
     var digest: StateDigest
-    var meta: Meta
+    package internal(set) var meta: Meta
     var outcomeLedger: OutcomeLedger
     /// Cached row counts of small tables, so that an unused feature costs no query.
     var standardsCount: Int64 = 0
@@ -22,19 +22,19 @@ final class ApplyContext {
     var changeCounters: ChangeCounters?
     var retention = RetentionState()
     var streamChangesMax = ChangeLimits.countMax
-    var evictions = Evictions()
+    package internal(set) var evictions = Evictions()
     /// A cache by namespace, which is never iterated.
     var namespaceUsage: [[UInt8]: NamespaceUsage] = [:]
     /// Nil until it is first needed.
     var historySize: HistorySize?
-    var peerProgress = PeerProgress()
-    var agreedTime = AgreedTime()
+    package internal(set) var peerProgress = PeerProgress()
+    package internal(set) var agreedTime = AgreedTime()
     /// The log index of the last change to `leases`, or the applied index when this context was created.
-    var lastLeaseChange: UInt64 = 0
-    var models = ModelState()
-    var sites = Sites()
-    var keys = KeyRing()
-    var savedFleet = SavedFleet()
+    package internal(set) var lastLeaseChange: UInt64 = 0
+    package internal(set) var models = ModelState()
+    package internal(set) var sites = Sites()
+    package internal(set) var keys = KeyRing()
+    package internal(set) var savedFleet = SavedFleet()
     /// No key that owns a subscription expires before this time.
     var subscriptionsCheckNanoseconds = Int64.min
     /// The last public key, signature and message that verified, cached because one write checks them several times.
@@ -44,14 +44,14 @@ final class ApplyContext {
     /// The row changes of this transaction, collected for the in-memory indexes.
     var changes: [RowChange] = []
     /// Saved by `finishBatch`, before COMMIT.
-    var textChanges = TextIndexChanges()
+    package internal(set) var textChanges = TextIndexChanges()
     let textTailEntriesMax: Int
     /// Collects a batch's edits for `TextStatistics`. Nil while those are unused, or entries are applied a second time.
-    var textEdits: TextEdits?
+    package var textEdits: TextEdits?
     /// The rows that a batch writes and removes, for `TitleLookups`. Nil while entries are applied a second time.
-    var titleChanges: [TitleChange]?
+    package var titleChanges: [TitleChange]?
     /// The namespaces that the current batch has written.
-    var written = WrittenNamespaces()
+    package var written = WrittenNamespaces()
     /// The full-text index that will replace the current one, or nil unless stored rows are being migrated.
     var nextTextIndex: NextTextIndex?
     /// Whether pages of the replaced full-text index still have to be deleted.
@@ -63,9 +63,9 @@ final class ApplyContext {
     var versionOffset: UInt64 = 0
     /// State machine time of the entry being applied, nanoseconds since 1970.
     var logTime: Int64 = 0
-    var entry = EntryState(time: 0)
+    package var entry = EntryState(time: 0)
 
-    init(database: Database, options: ApplyOptions) throws(StoreError) {
+    package init(database: Database, options: ApplyOptions) throws(StoreError) {
         self.database = database
         self.digest = StateDigest()
         self.meta = try Meta.read(database)
@@ -95,7 +95,7 @@ final class ApplyContext {
     }
 
     /// Creates a context on a read-only connection. It can evaluate policies, but lacks the counters to apply a command.
-    init(evaluatingOn database: Database) throws(StoreError) {
+    package init(evaluatingOn database: Database) throws(StoreError) {
         self.database = database
         statements = try ApplyStatements(database)
         digest = StateDigest()
@@ -126,7 +126,7 @@ final class ApplyContext {
     /// Applies one entry. If this throws, the caller must roll back the whole transaction and discard this context.
     /// - Parameter decoded: the entry's command, if the caller has already decoded it.
     /// - Returns: the encoded outcome.
-    func apply(_ next: LogCommand, decoded: CommandEnvelope? = nil) throws(StoreError) -> [UInt8] {
+    package func apply(_ next: LogCommand, decoded: CommandEnvelope? = nil) throws(StoreError) -> [UInt8] {
         guard next.index == meta.applied.index + 1 else {
             throw StoreError(
                 doing: "apply index \(next.index)",
@@ -165,13 +165,13 @@ final class ApplyContext {
     }
 
     /// Returns and clears the row changes collected since the last call.
-    func takeChanges() -> [RowChange] {
+    package func takeChanges() -> [RowChange] {
         defer { changes.removeAll(keepingCapacity: true) }
         return changes
     }
 
     /// Returns and clears the digests of the entries applied since the last call.
-    func takeDigests() -> [RecentDigests.Entry] {
+    package func takeDigests() -> [RecentDigests.Entry] {
         defer { digests.removeAll(keepingCapacity: true) }
         return digests.suffix(RecentDigests.countMax)
     }
@@ -188,7 +188,7 @@ final class ApplyContext {
     }
 
     /// Writes the state that is updated once per transaction: the full-text index and the counters.
-    func finishBatch() throws(StoreError) {
+    package func finishBatch() throws(StoreError) {
         try saveTextChanges()
         try meta.write(statements.updateMeta)
     }

@@ -1,5 +1,5 @@
 /// Limits that apply enforces because the proposer cannot know the result of a command in advance.
-enum ApplyLimits {
+package enum ApplyLimits {
     /// The same limit that the API enforces.
     static let metadataBytesMax = 65_536
     /// The decoder's limit on tags. A merged tag list that exceeded it could not be encoded in a command again.
@@ -11,7 +11,7 @@ enum ApplyLimits {
     /// The maximum number of lines in each list of an import report.
     static let importErrorsMax = 1_000
     /// Subscriptions are limited because every stored memory is matched against all of them.
-    static let subscriptions = SharedLimit(capacity: 2_000)
+    package static let subscriptions = SharedLimit(capacity: 2_000)
     /// The subscription limit below feature level 8, where a single agent can use all of it.
     static let legacySubscriptionsMax: Int64 = 1_000
     /// The maximum number of webhook deliveries waiting in the `deliveries` table, which only feature level 2 fills.

@@ -2,7 +2,7 @@
 ///
 /// None of them may change several rows or fire a trigger: SQLite would open a
 /// statement savepoint, which makes FTS5 flush its pending terms (docs/internals/decisions/002-sqlite-c-api.md).
-struct ApplyStatements {
+package struct ApplyStatements {
     let updateMeta: Statement
     let updateConfiguration: Statement
     let memoryByTitle: Statement
@@ -31,7 +31,7 @@ struct ApplyStatements {
     let restampOutcome: Statement
     let deleteOutcome: Statement
 
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         func prepare(_ sql: String) throws(StoreError) -> Statement { try database.statement(sql) }
         updateMeta = try prepare(Meta.updateSQL)
         updateConfiguration = try prepare("UPDATE configuration SET entry_index = ?1, bytes = ?2 WHERE one = 1")
@@ -89,5 +89,5 @@ struct ApplyStatements {
     }
 
     /// Matches an id exactly. The first comparison uses the case-insensitive index, and the second checks the case.
-    static let exactID = "id COLLATE NOCASE = ?1 AND id = ?1"
+    package static let exactID = "id COLLATE NOCASE = ?1 AND id = ?1"
 }

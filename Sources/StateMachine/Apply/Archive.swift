@@ -44,7 +44,7 @@ extension ApplyContext {
         return earlier.id
     }
 
-    func isArchived(_ id: String) throws(StoreError) -> Bool {
+    package func isArchived(_ id: String) throws(StoreError) -> Bool {
         try row("SELECT 1 FROM archive WHERE id = ?1", [.text(id)]) { _ in true } ?? false
     }
 
@@ -84,7 +84,7 @@ public struct ArchivedMemory: Hashable, Sendable, Codable {
     public var archivedAt: String
     public var reason: String
 
-    static let columns = Table.archive.columns.joined(separator: ", ")
+    package static let columns = Table.archive.columns.joined(separator: ", ")
     static func values(_ memory: Memory, at: String, reason: String) -> [Value] {
         [
             .text(memory.id), .integer(Int64(memory.tier.rawValue)), .count(memory.priority),
@@ -96,7 +96,7 @@ public struct ArchivedMemory: Hashable, Sendable, Codable {
     }
 
     /// Reads the current row of a statement that selected `columns`.
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         tagsText = statement.text(12)
         memory = Memory(
             id: statement.text(0), tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(1))) ?? .mid,

@@ -2,15 +2,15 @@
 ///
 /// Every entry gets a new value. No entry may depend on what an earlier one left in memory, because a restarted node
 /// would lack it.
-struct EntryState {
+package struct EntryState {
     /// The proposer's wall-clock time in nanoseconds. An entry without a command gets `ApplyContext.logTime`.
     let time: Int64
     /// The vectors attached to the command.
     var vectors: TextVectors?
     /// The agent to which changes are attributed, if known.
-    var caller: String?
-    var options = CommandOptions()
-    var auth = AuthContext()
+    package var caller: String?
+    package var options = CommandOptions()
+    package var auth = AuthContext()
     /// The federation peer that the change being applied came from, or nil for a local change.
     var origin: String?
     /// Whether the memory being stored triggers a webhook event.

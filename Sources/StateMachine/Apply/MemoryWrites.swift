@@ -65,7 +65,7 @@ extension ApplyContext {
         return try statement.step() ? MemoryRow(statement) : nil
     }
 
-    func memory(id: String) throws(StoreError) -> MemoryRow? {
+    package func memory(id: String) throws(StoreError) -> MemoryRow? {
         let statement = statements.memoryByID
         defer { statement.reset() }
         try statement.bind(1, id)

@@ -1,30 +1,30 @@
 import JSON
 
 /// A row of the `pending` table: an action that was queued for approval, with its votes and status.
-struct PendingRow: Hashable {
-    static let pending = "pending"
+package struct PendingRow: Hashable {
+    package static let pending = "pending"
     static let approved = "approved"
     static let rejected = "rejected"
 
-    var number: Int64
-    var id: String
-    var action: ActionKind
-    var memoryID: String?
-    var namespace: String
+    package var number: Int64
+    package var id: String
+    package var action: ActionKind
+    package var memoryID: String?
+    package var namespace: String
     /// The action as JSON text, for display only.
-    var payload: String
+    package var payload: String
     /// The encoded `GovernedCommand` to execute, followed from feature level 4 on by its `CommandOptions`, and by the
     /// requester's `Token` if it used one.
     var command: [UInt8]
-    var requestedBy: String
-    var requestedAt: String
-    var status: String
-    var decidedBy: String?
-    var decidedAt: String?
+    package var requestedBy: String
+    package var requestedAt: String
+    package var status: String
+    package var decidedBy: String?
+    package var decidedAt: String?
     /// The votes in order, as JSON text.
-    var approvals: String
+    package var approvals: String
 
-    static let columns = Table.pending.columns.joined(separator: ", ")
+    package static let columns = Table.pending.columns.joined(separator: ", ")
 
     var values: [Value] {
         [
@@ -36,7 +36,7 @@ struct PendingRow: Hashable {
 }
 
 extension PendingRow {
-    func request() throws(StoreError) -> (command: GovernedCommand, options: CommandOptions) {
+    package func request() throws(StoreError) -> (command: GovernedCommand, options: CommandOptions) {
         let (queued, options, _) = try parts()
         return (queued, options)
     }
@@ -55,7 +55,7 @@ extension PendingRow {
     }
 
     /// Reads the current row of a statement that selected `columns`.
-    init(_ statement: Statement) throws(StoreError) {
+    package init(_ statement: Statement) throws(StoreError) {
         guard let action = ActionKind(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) else {
             throw StoreError(doing: "read a pending action", message: "unknown action type \(statement.int64(2))")
         }
@@ -76,10 +76,10 @@ extension PendingRow {
 }
 
 /// The votes of one pending action, as the JSON text that is stored and shown.
-enum PendingVotes {
-    struct Vote: Hashable {
-        var agentID: String
-        var approvedAt: String
+package enum PendingVotes {
+    package struct Vote: Hashable {
+        package var agentID: String
+        package var approvedAt: String
     }
 
     static func encode(_ votes: [Vote]) -> String {
@@ -89,7 +89,7 @@ enum PendingVotes {
     }
 
     /// Parses stored votes. Only this module writes them, so malformed entries are simply ignored.
-    static func decode(_ text: String) -> [Vote] {
+    package static func decode(_ text: String) -> [Vote] {
         do {
             return try JSONValue.parse(text).arrayValue?.compactMap { value in
                 guard let agent = value["agent_id"]?.stringValue, let at = value["approved_at"]?.stringValue else {
@@ -103,6 +103,6 @@ enum PendingVotes {
     }
 }
 
-enum ASCIIFold {
-    static func lowercased(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
+package enum ASCIIFold {
+    package static func lowercased(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
 }

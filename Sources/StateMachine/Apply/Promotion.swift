@@ -14,13 +14,13 @@ public struct PromoteCommand: CommandBody {
         self.cloneID = cloneID
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.text(at)
         writer.optionalText(toNamespace)
         writer.text(cloneID)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         at = try reader.text("at")
         toNamespace = try reader.optionalText("to_namespace")

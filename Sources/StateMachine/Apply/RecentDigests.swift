@@ -7,13 +7,20 @@ public struct RecentDigests: Sendable {
     public struct Entry: Hashable, Sendable {
         public var index: UInt64
         public var digest: [UInt8]
+
+        package init(index: UInt64, digest: [UInt8]) {
+            self.index = index
+            self.digest = digest
+        }
     }
     static let countMax = 512
 
     private var ring: [Entry] = []
     private var next = 0
 
-    mutating func add(_ entry: Entry) {
+    package init() {}
+
+    package mutating func add(_ entry: Entry) {
         if ring.count < RecentDigests.countMax {
             ring.append(entry)
         } else {
@@ -23,7 +30,7 @@ public struct RecentDigests: Sendable {
     }
 
     /// Searches from the newest entry, since every heartbeat asks for a recent one.
-    func digest(at index: UInt64) -> [UInt8]? {
+    package func digest(at index: UInt64) -> [UInt8]? {
         (ring[..<next].last { $0.index == index } ?? ring[next...].last { $0.index == index })?.digest
     }
 

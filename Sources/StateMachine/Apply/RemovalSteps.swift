@@ -3,7 +3,7 @@
 extension ApplyContext {
     /// An estimate of the bytes that this context has written. It differs between replicas, so it may only decide when
     /// to end a transaction.
-    var workBytes: Int { digest.hashedBytes + removedBytes }
+    package var workBytes: Int { digest.hashedBytes + removedBytes }
 
     /// Adds the cost of removing one row. Its text counts twice: it is copied to the archive or the change stream, and
     /// removed from the full-text index.

@@ -6,7 +6,7 @@
 // batches, because no command may take long, however large the store is.
 
 /// The new word index while it is being built.
-struct NextTextIndex {
+package struct NextTextIndex {
     /// The last row number that has been indexed.
     var through: Int64
     let insertText: Statement
@@ -18,7 +18,7 @@ extension ApplyContext {
     private static let rowsAtOnceMax: Int64 = 1_000
 
     /// Whether more `migrateRows` commands are needed.
-    var isMigrating: Bool { nextTextIndex != nil || hasOldTextIndex }
+    package var isMigrating: Bool { nextTextIndex != nil || hasOldTextIndex }
 
     /// Derives the migration's progress from the indexes themselves: the new index holds every migrated row.
     func findTextIndexes() throws(StoreError) {

@@ -1,12 +1,12 @@
 // Maintains the `standards` table. A namespace can be bound to one memory, its standard, which may hold a policy.
 
-enum StandardRow {
+package enum StandardRow {
     static let tag = "_namespace_standard"
     /// A full-text query for the tag. The tokenizer splits words at underscores.
     static let tagWords = "tags : \"namespace standard\""
-    static let owner = "system"
+    package static let owner = "system"
     /// The standard of this namespace name applies to all namespaces.
-    static let everyNamespace = "*"
+    package static let everyNamespace = "*"
     static func title(_ namespace: String) -> String { "_standard:\(namespace)" }
     static func placeholderText(_ namespace: String) -> String { "namespace standard for \(namespace)" }
 }
@@ -75,7 +75,7 @@ extension ApplyContext {
     }
 
     /// Returns the namespaces that use this memory as their standard.
-    func namespaces(withStandard id: String) throws(StoreError) -> [String] {
+    package func namespaces(withStandard id: String) throws(StoreError) -> [String] {
         guard standardsCount > 0 else { return [] }
         return try rows("SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(id)]) {
             $0.text(0)

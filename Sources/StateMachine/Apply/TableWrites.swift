@@ -20,7 +20,7 @@ extension ApplyContext {
         digest.add(.rowRemoved, table, key)
     }
 
-    func has(_ table: Table, key: [Value]) throws(StoreError) -> Bool {
+    package func has(_ table: Table, key: [Value]) throws(StoreError) -> Bool {
         try row(table.existsSQL, key) { _ in true } ?? false
     }
 
@@ -60,7 +60,7 @@ extension Database {
     /// Visits the rows of a query until `visit` returns false.
     /// - Returns: whether all rows were visited.
     @discardableResult
-    func scan(
+    package func scan(
         _ sql: String, _ values: [Value], _ visit: (Statement) throws(StoreError) -> Bool
     ) throws(StoreError) -> Bool {
         let statement = try statement(sql)
@@ -72,7 +72,7 @@ extension Database {
         return true
     }
 
-    func rows<Row>(
+    package func rows<Row>(
         _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
     ) throws(StoreError) -> [Row] {
         let statement = try statement(sql)
@@ -83,7 +83,7 @@ extension Database {
         return found
     }
 
-    func row<Row>(
+    package func row<Row>(
         _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
     ) throws(StoreError) -> Row? {
         let statement = try statement(sql)

@@ -8,12 +8,12 @@
 ///
 /// The index and the journal are derived from the rows, and differ between nodes. Nothing here may influence a row, an
 /// outcome or the digest, so a command that queries the index writes the buffer first.
-struct TextIndexChanges {
+package struct TextIndexChanges {
     /// The buffer is flushed when it reaches this size, because one command can remove any number of rows.
     static let gatheredBytesMax = 16 << 20
     /// A commit flushes the buffer at this size, so that a flush delays writes by tens of milliseconds at most.
     private static let tailBytesMax = 1 << 20
-    static let journalDefinition = """
+    package static let journalDefinition = """
         CREATE TABLE memories_fts_tail (
             entry INTEGER PRIMARY KEY, log_index INTEGER NOT NULL, row INTEGER NOT NULL,
             title TEXT, content TEXT, tags TEXT)
@@ -44,12 +44,12 @@ struct TextIndexChanges {
     private var gatheredBytes = 0
     /// The rows that have changed in the open transaction.
     private var unjournaledRows: Set<Int64> = []
-    private(set) var journalCount = 0
+    package private(set) var journalCount = 0
 
     init() {}
 
     /// Restores the buffer from the journal.
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         guard database.has(.externalVectors) else { return }
         func text(_ columns: Statement, from first: Int32) -> Text? {
             guard !columns.isNull(first) else { return nil }
@@ -109,7 +109,7 @@ struct TextIndexChanges {
     /// must give FTS5 exactly the text that it indexed.
     /// - Parameter next: the replacement index, while a migration is building it.
     /// - Returns: the word counts of the new texts.
-    mutating func write(
+    package mutating func write(
         to database: Database, _ statements: ApplyStatements, next: NextTextIndex?
     ) throws(StoreError) -> [RowChange] {
         guard !changes.isEmpty else { return [] }
@@ -146,7 +146,7 @@ struct TextIndexChanges {
 
 extension ApplyContext {
     /// Writes the buffered text changes to the full-text index. A command must call it before it queries the index.
-    func flushTextIndex() throws(StoreError) {
+    package func flushTextIndex() throws(StoreError) {
         changes += try textChanges.write(to: database, statements, next: nextTextIndex)
     }
 

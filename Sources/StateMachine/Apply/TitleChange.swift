@@ -1,16 +1,30 @@
 /// A row that was written to a namespace, or that left it.
-struct TitleChange {
-    struct Text {
-        var id: String
-        var title: String
-        var content: String
-        var tags: String
+package struct TitleChange {
+    package struct Text {
+        package var id: String
+        package var title: String
+        package var content: String
+        package var tags: String
         /// The number of the row's `RowScope`.
-        var scope: UInt8
+        package var scope: UInt8
+
+        package init(id: String, title: String, content: String, tags: String, scope: UInt8) {
+            self.id = id
+            self.title = title
+            self.content = content
+            self.tags = tags
+            self.scope = scope
+        }
     }
 
-    var row: Int64
-    var namespace: String
+    package var row: Int64
+    package var namespace: String
     /// Nil if the row left the namespace.
-    var text: Text?
+    package var text: Text?
+
+    package init(row: Int64, namespace: String, text: Text? = nil) {
+        self.row = row
+        self.namespace = namespace
+        self.text = text
+    }
 }

@@ -5,7 +5,7 @@
 // Apply never computes a vector, and never refuses a command because one is missing.
 
 /// A change to one row, delivered to the in-memory indexes in order after COMMIT.
-enum RowChange {
+package enum RowChange {
     /// A new row, or one whose fields changed.
     case written(row: Int64, Memory, MetadataFields)
     /// A recall updated the row (see `TouchCommand`).
@@ -21,13 +21,13 @@ enum RowChange {
     case vectorsRemoved(row: Int64, model: String)
 }
 
-struct StoredVectors: Hashable {
-    var model: String
+package struct StoredVectors: Hashable {
+    package var model: String
     var bytes: [UInt8]
     /// The number of 16-bit float vectors in `bytes`, or nil for a single 32-bit float vector.
     var passageCount: Int?
 
-    var floats: [[Float]] {
+    package var floats: [[Float]] {
         bytes.withUnsafeBytes { bytes in
             passageCount.map { VectorBytes.vectors(ofHalves: bytes, count: $0) } ?? [VectorBytes.floats(bytes)]
         }

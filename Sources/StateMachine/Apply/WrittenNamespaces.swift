@@ -2,7 +2,7 @@
 ///
 /// A command or a table that is not listed here counts as a write to all namespaces. Names are compared by Unicode
 /// canonical equivalence, so a write to one spelling covers the others.
-struct WrittenNamespaces {
+package struct WrittenNamespaces {
     /// The tables that a recall does not read, and those whose rows the listed commands write only with their memory.
     private static let confinedTables = Set(
         [
@@ -14,6 +14,8 @@ struct WrittenNamespaces {
     private var names: Set<String> = []
     /// The proper ancestors of `names`.
     private var ancestors: Set<String> = []
+
+    package init() {}
 
     mutating func add(namespace: String) {
         guard !includesAll, names.insert(namespace).inserted else { return }
@@ -37,13 +39,13 @@ struct WrittenNamespaces {
         if !includesAll, !Self.confinedTables.contains(table.number) { includesAll = true }
     }
 
-    mutating func formUnion(_ other: WrittenNamespaces) {
+    package mutating func formUnion(_ other: WrittenNamespaces) {
         includesAll = includesAll || other.includesAll
         names.formUnion(other.names)
         ancestors.formUnion(other.ancestors)
     }
 
-    func overlaps(_ ranges: [NamespaceRange]) -> Bool {
+    package func overlaps(_ ranges: [NamespaceRange]) -> Bool {
         includesAll || ranges.contains { names.contains($0.root) || $0.isSubtree && ancestors.contains($0.root) }
     }
 }

@@ -60,12 +60,12 @@ public struct Grant: CommandBody {
     public var isSubtree: Bool { pattern.utf8.suffix(3).elementsEqual("/**".utf8) }
     public var root: String { isSubtree ? String(decoding: pattern.utf8.dropLast(3), as: UTF8.self) : pattern }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(roles.rawValue)
         writer.text(pattern)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         roles = Access(rawValue: try reader.byte("roles"))
         pattern = try reader.text("pattern", max: 4_096)
     }

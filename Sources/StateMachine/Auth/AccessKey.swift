@@ -60,7 +60,7 @@ public struct AccessKey: CommandBody {
     /// Whether the key is neither revoked nor expired at this time, in nanoseconds since 1970.
     public func isActive(at nanoseconds: Int64) -> Bool { !isRevoked && nanoseconds < expiryNanoseconds }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(kind.rawValue)
         writer.blob(hash)
         writer.text(agentID)
@@ -74,7 +74,7 @@ public struct AccessKey: CommandBody {
         provider?.write(to: &writer)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         guard let known = Kind(rawValue: try reader.byte("proof")) else { throw reader.failure("proof: unknown") }
         kind = known
         hash = try reader.blob("hash", max: SHA256Digest.byteCount)
@@ -145,7 +145,7 @@ public struct Credential: CommandBody {
 
     public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         if let isRequesterRegistered { writer.byte(isRequesterRegistered ? 7 : 8) }
         if let isRegistered { writer.byte(isRegistered ? 5 : 6) }
         switch kind {
@@ -160,7 +160,7 @@ public struct Credential: CommandBody {
         writer.optionalText(address)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         var tag = try reader.byte("credential")
         if tag == 7 || tag == 8 { (isRequesterRegistered, tag) = (tag == 7, try reader.byte("credential")) }
         if tag == 5 || tag == 6 { (isRegistered, tag) = (tag == 5, try reader.byte("credential")) }

@@ -116,7 +116,7 @@ extension ApplyContext {
     }
 
     /// Returns a denial reason if the namespace requires signatures and the memory has new text without a valid one.
-    func denialReason(forUnsigned memory: Memory, over old: Memory?) throws(StoreError) -> String? {
+    package func denialReason(forUnsigned memory: Memory, over old: Memory?) throws(StoreError) -> String? {
         guard try requiresSignature(in: memory.namespace), old?.signedMessage != memory.signedMessage,
             try signatureProblem(of: memory) != nil
         else { return nil }

@@ -33,7 +33,7 @@ public struct IdentityProvider: CommandBody {
         issuer == other?.issuer && audience == other?.audience && audienceClaim == other?.audienceClaim
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(issuer)
         writer.text(audience)
         writer.texts(rules)
@@ -47,7 +47,7 @@ public struct IdentityProvider: CommandBody {
         writer.optionalText(keySet)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         issuer = try reader.text("issuer", max: Self.textBytesMax)
         audience = try reader.text("audience", max: Self.textBytesMax)
         rules = try reader.texts("rules", countMax: Grant.countMax, bytesMax: Self.textBytesMax)

@@ -5,17 +5,17 @@
 // write. This file checks the remaining permissions.
 
 /// The result of authenticating the command being applied.
-struct AuthContext {
+package struct AuthContext {
     var credential: Credential?
     /// The permissions of the caller's key, or nil if no key restricts the command.
-    var permit: Permit?
+    package var permit: Permit?
     /// The namespaces that are visible to the command, or nil for all.
-    var namespaces: NamespaceSet?
+    package var namespaces: NamespaceSet?
     /// Whether the command only adds rows, in which case the `notify` permission is enough to write to an inbox.
     var isSending = false
     /// Whether the action being evaluated is a step of an undo: a revert, or a deletion with `as_owner`.
     var isUndoing = false
-    var registration = RemoteRegistration()
+    package var registration = RemoteRegistration()
 }
 
 extension Command {

@@ -65,9 +65,9 @@ public struct KeyRing: Sendable {
     /// The keys of identity providers, newest first, including those that have ended.
     public private(set) var providers: [ProviderKey] = []
     /// The log index of the last change to the ring, or the applied index when it was loaded.
-    var index: UInt64 = 0
+    package var index: UInt64 = 0
 
-    init() {}
+    package init() {}
 
     init(_ database: Database, index: UInt64) throws(StoreError) {
         self.index = index
@@ -121,7 +121,7 @@ extension CommandBody {
         return .blob(writer.bytes)
     }
 
-    init(stored bytes: [UInt8]) throws(StoreError) {
+    package init(stored bytes: [UInt8]) throws(StoreError) {
         var reader = ByteReader(bytes)
         do throws(CodecError) { self = try Self(from: &reader) } catch {
             throw StoreError(doing: "read a stored \(Self.self)", message: "\(error)")

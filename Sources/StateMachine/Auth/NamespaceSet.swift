@@ -9,7 +9,7 @@ public struct NamespaceSet: Hashable, Sendable {
     private var patterns: [Pattern] = []
     public private(set) var names: [String] = []
     /// The namespaces whose descendants also belong to the set.
-    private(set) var roots: [String] = []
+    package private(set) var roots: [String] = []
 
     /// Collects the namespaces in which `grants` allow `access`. Returns nil if they allow it everywhere.
     public init?(_ access: Access, by grants: [Grant]) {
@@ -25,7 +25,7 @@ public struct NamespaceSet: Hashable, Sendable {
     }
 
     /// Returns a namespace and all below it, whether it is written `ops` or `ops/**`. It is nil for nil and for `**`.
-    init?(subtree pattern: String?) {
+    package init?(subtree pattern: String?) {
         guard let pattern, pattern != Grant.everywhere else { return nil }
         self.init(.read, by: [Grant(.read, in: Grant(.read, in: pattern).root + "/**")])
     }
@@ -33,7 +33,9 @@ public struct NamespaceSet: Hashable, Sendable {
     public var isEmpty: Bool { names.isEmpty }
 
     /// The namespaces of the set. The ranges may overlap.
-    var ranges: [NamespaceRange] { zip(names, patterns).map { NamespaceRange(root: $0, isSubtree: $1.isSubtree) } }
+    package var ranges: [NamespaceRange] {
+        zip(names, patterns).map { NamespaceRange(root: $0, isSubtree: $1.isSubtree) }
+    }
 
     /// The spaces of records that the set covers, in no order.
     var recordRanges: [RecordRange] {
@@ -60,26 +62,26 @@ public struct NamespaceSet: Hashable, Sendable {
 
 extension NamespaceSet {
     /// `contains` as SQL, with a `?` for each of `bounds`.
-    func condition(on column: String) -> String {
+    package func condition(on column: String) -> String {
         var choices: [String] = names.map { _ in "\(column) = ?" }
         for _ in roots { choices.append("(\(column) >= ? AND \(column) < ?)") }
         return choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))"
     }
 
-    var bounds: [String] {
+    package var bounds: [String] {
         var texts = names
         for root in roots { texts += [root + "/", root + "0"] }
         return texts
     }
 
     /// Returns a subquery for the rows in the set. It has no ordering, so SQLite can use the namespace index.
-    func selecting(_ column: String, from table: String) -> String {
+    package func selecting(_ column: String, from table: String) -> String {
         "SELECT \(column) FROM \(table) WHERE \(condition(on: "namespace"))"
     }
 }
 
 extension QueryParts {
-    mutating func require(_ column: String, within set: NamespaceSet?) {
+    package mutating func require(_ column: String, within set: NamespaceSet?) {
         guard let set else { return }
         // The unary plus stops SQLite from using an index for this condition, so a query has the same plan for every
         // key.

@@ -14,13 +14,13 @@ public struct Token: CommandBody {
         self.expiryNanoseconds = expiryNanoseconds
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(agentID)
         writer.bodies(grants)
         writer.signed(expiryNanoseconds)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         agentID = try reader.text("agent", max: 256)
         grants = try reader.bodies("grants", countMax: Grant.countMax, as: Grant.self)
         expiryNanoseconds = try reader.signed("end")

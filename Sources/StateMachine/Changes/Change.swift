@@ -78,7 +78,7 @@ public struct Change: Hashable, Sendable, Codable {
     public var namespace: String? { place?.namespace }
     public var scope: String? { place?.scope }
     /// The time of the version clock, if that differs from the log index.
-    var clockVersion: UInt64?
+    package var clockVersion: UInt64?
     /// After a write, the memory's version. Outside a fleet, it is the log index of the change.
     public var version: UInt64 { clockVersion ?? Self.index(ofNumber: number) }
 
@@ -99,7 +99,7 @@ public struct Change: Hashable, Sendable, Codable {
 
     public static let sequenceBits: Int64 = 24
     /// The highest log index for which change numbers can be computed.
-    static let indexMax = UInt64(Int64.max >> sequenceBits) - 1
+    package static let indexMax = UInt64(Int64.max >> sequenceBits) - 1
     /// The `detail` of a change to a memory's title or namespace.
     public static let renamed = "renamed"
     /// The `detail` of a single (not bulk) store, which is delivered to webhook subscribers.

@@ -15,7 +15,7 @@ extension Change {
             self.scope = scope
         }
 
-        init(of memory: Memory) {
+        package init(of memory: Memory) {
             self.init(namespace: memory.namespace, scope: MetadataFields(metadata: memory.metadata).scope)
         }
 
@@ -48,10 +48,10 @@ extension Change.Place {
 
 extension Database {
     /// The columns that `Change.init(_:)` reads, at any feature level.
-    var changeColumns: String { changeColumns(before: "before") }
+    package var changeColumns: String { changeColumns(before: "before") }
 
     /// - Parameter before: the SQL expression to select instead of the previous memory, which may be large.
-    func changeColumns(before: String) -> String {
+    package func changeColumns(before: String) -> String {
         let places = Table.placeColumns.map { has(.history) ? $0 : "NULL" }
         return (Table.changes.columns.dropLast() + [before] + places + [has(.fleet) ? "version" : "NULL"])
             .joined(separator: ", ")
@@ -59,7 +59,7 @@ extension Database {
 
     /// Fills in a change's title and places from the current rows.
     /// - Parameter subject: the changed memory, if the caller has it or it has already been removed.
-    func locate(_ change: inout Change, subject: Memory? = nil) throws(StoreError) {
+    package func locate(_ change: inout Change, subject: Memory? = nil) throws(StoreError) {
         switch change.kind {
         case .stored, .restored, .deleted, .archived, .expired, .purged, .erased, .aliased:
             // This id is a federation peer's, and was merged into a local memory. Only peers are told of its changes.

@@ -2,13 +2,13 @@
 
 extension Database {
     /// Returns an SQL expression for the number after which no change is missing.
-    func streamStartSQL(includingRecords: Bool) -> String {
+    package func streamStartSQL(includingRecords: Bool) -> String {
         guard includingRecords, has(.records) else { return Table.streamStartSQL }
         return "max(\(Table.streamStartSQL), (SELECT number FROM record_changes_removed))"
     }
 
     /// Returns the number of the newest change ever made.
-    func lastChangeNumber() throws(StoreError) -> Int64 {
+    package func lastChangeNumber() throws(StoreError) -> Int64 {
         try integer(
             "SELECT max(coalesce((SELECT max(number) FROM changes), 0), \(streamStartSQL(includingRecords: true)))")
     }
@@ -16,7 +16,7 @@ extension Database {
 
 extension Change {
     /// Reads the current row of a statement that selected `Database.changeColumns`.
-    init(_ statement: Statement) throws(StoreError) {
+    package init(_ statement: Statement) throws(StoreError) {
         let raw = statement.int64(2)
         guard let kind = ChangeKind(rawValue: UInt8(truncatingIfNeeded: raw)) else {
             throw StoreError(doing: "read change \(statement.int64(0))", message: "unknown change kind \(raw)")

@@ -5,15 +5,15 @@
 extension Table {
     /// One row for each change, oldest removed first.
     /// A move copies a memory's writes as its history. All changes also stay, without texts, as the audit log.
-    static let changes = Table(
+    package static let changes = Table(
         9, "changes", key: ["number"], ["at", "kind", "agent_id", "origin", "id", "other", "detail", "before"],
         move: .converted, export: .omitted, erase: .text)
     /// One row: the newest change that is no longer in the stream. From level 9 on, `changes` may keep older rows.
     static let changesRemoved = Table(
         10, "changes_removed", key: ["one"], ["number"], move: .stays, export: .omitted, erase: .nothing)
-    static let streamStartSQL = "coalesce((SELECT number FROM changes_removed), 0)"
+    package static let streamStartSQL = "coalesce((SELECT number FROM changes_removed), 0)"
     /// The ids of deleted memories, which a peer's row must not bring back.
-    static let tombstones = Table(
+    package static let tombstones = Table(
         11, "tombstones", key: ["id"], ["number"], move: .stays, export: .omitted, erase: .nothing)
     /// The newest time that each sender of a push is known to have seen.
     static let clocks = Table(

@@ -81,9 +81,9 @@ extension ApplyContext {
 }
 
 extension Peer {
-    static let columns = Table.peers.columns.joined(separator: ", ")
+    package static let columns = Table.peers.columns.joined(separator: ", ")
 
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         address = statement.text(0)
         acked = statement.int64(1)
         failed = statement.int64(2)
@@ -144,7 +144,7 @@ extension ApplyContext {
 }
 
 extension Database {
-    func withoutErasedText(_ item: DeadLetter) throws(StoreError) -> DeadLetter {
+    package func withoutErasedText(_ item: DeadLetter) throws(StoreError) -> DeadLetter {
         guard item.reason.utf8.starts(with: DeadLetter.rejectionPrefix.utf8) else { return item }
         let isErased = try row(
             """

@@ -26,9 +26,9 @@ public struct Subscription: Hashable, Sendable, Codable {
     /// The URL prefix of subscriptions that only name a namespace and have no endpoint. Nothing is delivered to them.
     public static let placeholderURLPrefix = "http://localhost/_ns/"
 
-    static let columns = Table.subscriptions.columns.joined(separator: ", ")
+    package static let columns = Table.subscriptions.columns.joined(separator: ", ")
 
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         number = statement.int64(0)
         id = statement.text(1)
         url = statement.text(2)
@@ -95,7 +95,7 @@ public struct Delivery: Hashable, Sendable {
     public var agentID: String?
     public var createdAt: String
 
-    static let columns = Table.deliveries.columns.joined(separator: ", ")
+    package static let columns = Table.deliveries.columns.joined(separator: ", ")
 
     public init(
         number: Int64, subscriptionID: String, event: String, memoryID: String, namespace: String, agentID: String?,
@@ -110,7 +110,7 @@ public struct Delivery: Hashable, Sendable {
         self.createdAt = createdAt
     }
 
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         number = statement.int64(0)
         subscriptionID = statement.text(1)
         event = statement.text(2)

@@ -7,7 +7,7 @@ public enum ActionVariant: CommandBody {
     case archiving(reason: String)
 
     private static let (correctionKey, archivingKey) = ("supersedes", "archive_reason")
-    static let isInPayloadSQL =
+    package static let isInPayloadSQL =
         "coalesce(json_extract(payload, '$.\(correctionKey)'), json_extract(payload, '$.\(archivingKey)')) NOT NULL"
 
     /// Reads the variant of a pending action, if it has one.
@@ -29,14 +29,14 @@ public enum ActionVariant: CommandBody {
     public var correctedID: String? { if case .correction(let id) = self { id } else { nil } }
     public var archiveReason: String? { if case .archiving(let reason) = self { reason } else { nil } }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(correctedID == nil ? 1 : 0)
         switch self {
         case .correction(let text), .archiving(let text): writer.text(text)
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let isArchiving = try reader.bool("variant")
         let text = try reader.text("variant")
         self = isArchiving ? .archiving(reason: text) : .correction(of: text)

@@ -16,20 +16,20 @@ public struct CodecError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(message) (at byte \(offset))" }
 }
 
-struct ByteWriter {
-    private(set) var bytes: [UInt8] = []
+package struct ByteWriter {
+    package private(set) var bytes: [UInt8] = []
 
-    init(capacity: Int = 0) { bytes.reserveCapacity(capacity) }
+    package init(capacity: Int = 0) { bytes.reserveCapacity(capacity) }
 
-    mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
+    package mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 
-    mutating func byte(_ value: UInt8) { bytes.append(value) }
+    package mutating func byte(_ value: UInt8) { bytes.append(value) }
 
-    mutating func fixed64(_ value: UInt64) {
+    package mutating func fixed64(_ value: UInt64) {
         withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
     }
 
-    mutating func varint(_ value: UInt64) {
+    package mutating func varint(_ value: UInt64) {
         var rest = value
         while rest >= 0x80 {
             bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
@@ -39,24 +39,24 @@ struct ByteWriter {
     }
 
     /// Writes a zigzag varint, so that small negative numbers stay short.
-    mutating func signed(_ value: Int64) {
+    package mutating func signed(_ value: Int64) {
         varint(UInt64(bitPattern: (value << 1) ^ (value >> 63)))
     }
 
-    mutating func double(_ value: Double) { fixed64(value.bitPattern) }
+    package mutating func double(_ value: Double) { fixed64(value.bitPattern) }
 
-    mutating func blob(_ value: [UInt8]) {
+    package mutating func blob(_ value: [UInt8]) {
         varint(UInt64(value.count))
         bytes.append(contentsOf: value)
     }
 
-    mutating func text(_ value: String) {
+    package mutating func text(_ value: String) {
         let utf8 = value.utf8
         varint(UInt64(utf8.count))
         bytes.append(contentsOf: utf8)
     }
 
-    mutating func optional<Value>(_ value: Value?, _ write: (inout ByteWriter, Value) -> Void) {
+    package mutating func optional<Value>(_ value: Value?, _ write: (inout ByteWriter, Value) -> Void) {
         guard let value else {
             byte(0)
             return
@@ -65,29 +65,29 @@ struct ByteWriter {
         write(&self, value)
     }
 
-    mutating func texts(_ values: [String]) {
+    package mutating func texts(_ values: [String]) {
         varint(UInt64(values.count))
         for value in values { text(value) }
     }
 }
 
-struct ByteReader {
+package struct ByteReader {
     private let bytes: [UInt8]
     private(set) var offset = 0
 
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
+    package init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     var remaining: Int { bytes.count - offset }
 
-    func failure(_ message: String) -> CodecError { CodecError(message: message, offset: offset) }
+    package func failure(_ message: String) -> CodecError { CodecError(message: message, offset: offset) }
 
-    mutating func byte(_ field: String) throws(CodecError) -> UInt8 {
+    package mutating func byte(_ field: String) throws(CodecError) -> UInt8 {
         guard offset < bytes.count else { throw failure("\(field): truncated") }
         defer { offset += 1 }
         return bytes[offset]
     }
 
-    mutating func fixed64(_ field: String) throws(CodecError) -> UInt64 {
+    package mutating func fixed64(_ field: String) throws(CodecError) -> UInt64 {
         guard remaining >= 8 else { throw failure("\(field): truncated") }
         var value: UInt64 = 0
         for position in 0..<8 { value |= UInt64(bytes[offset + position]) << UInt64(8 * position) }
@@ -96,7 +96,7 @@ struct ByteReader {
     }
 
     /// Reads a varint. Only the shortest form is valid, so that equal values have equal bytes.
-    mutating func varint(_ field: String) throws(CodecError) -> UInt64 {
+    package mutating func varint(_ field: String) throws(CodecError) -> UInt64 {
         var value: UInt64 = 0
         var shift: UInt64 = 0
         while true {
@@ -112,12 +112,12 @@ struct ByteReader {
         }
     }
 
-    mutating func signed(_ field: String) throws(CodecError) -> Int64 {
+    package mutating func signed(_ field: String) throws(CodecError) -> Int64 {
         let raw = try varint(field)
         return Int64(bitPattern: (raw >> 1) ^ (0 &- (raw & 1)))
     }
 
-    mutating func integer(_ field: String) throws(CodecError) -> Int {
+    package mutating func integer(_ field: String) throws(CodecError) -> Int {
         guard let value = Int(exactly: try signed(field)) else { throw failure("\(field): number out of range") }
         return value
     }
@@ -129,7 +129,7 @@ struct ByteReader {
         return value
     }
 
-    mutating func bool(_ field: String) throws(CodecError) -> Bool {
+    package mutating func bool(_ field: String) throws(CodecError) -> Bool {
         switch try byte(field) {
         case 0: return false
         case 1: return true
@@ -138,14 +138,14 @@ struct ByteReader {
     }
 
     /// Reads a length and checks it against `max` and the remaining input before anything is allocated.
-    mutating func length(_ field: String, max: Int) throws(CodecError) -> Int {
+    package mutating func length(_ field: String, max: Int) throws(CodecError) -> Int {
         let value = try varint(field)
         guard value <= UInt64(max) else { throw failure("\(field): \(value) exceeds the limit of \(max)") }
         guard value <= UInt64(remaining) else { throw failure("\(field): truncated") }
         return Int(value)
     }
 
-    mutating func blob(_ field: String, max: Int) throws(CodecError) -> [UInt8] {
+    package mutating func blob(_ field: String, max: Int) throws(CodecError) -> [UInt8] {
         let count = try length(field, max: max)
         defer { offset += count }
         return Array(bytes[offset..<(offset + count)])
@@ -160,7 +160,7 @@ struct ByteReader {
         return value
     }
 
-    mutating func optional<Value>(
+    package mutating func optional<Value>(
         _ field: String, _ read: (inout ByteReader) throws(CodecError) -> Value
     ) throws(CodecError) -> Value? {
         try bool(field) ? try read(&self) : nil
@@ -175,7 +175,7 @@ struct ByteReader {
         return values
     }
 
-    func finish() throws(CodecError) {
+    package func finish() throws(CodecError) {
         guard remaining == 0 else { throw failure("\(remaining) unexpected trailing bytes") }
     }
 }

@@ -1,5 +1,5 @@
 /// A command, or a part of one, that can encode and decode itself.
-protocol CommandBody: Hashable, Sendable {
+package protocol CommandBody: Hashable, Sendable {
     func write(to writer: inout ByteWriter)
     /// - Throws: an error that names the field, for any bytes that `write` cannot produce.
     init(from reader: inout ByteReader) throws(CodecError)
@@ -7,7 +7,7 @@ protocol CommandBody: Hashable, Sendable {
 
 extension ByteReader {
     /// Reads a string field of a command (an id, name, time or content), limited to `CommandLimits.textBytesMax`.
-    mutating func text(_ field: String) throws(CodecError) -> String {
+    package mutating func text(_ field: String) throws(CodecError) -> String {
         try text(field, max: CommandLimits.textBytesMax)
     }
 
@@ -38,7 +38,7 @@ extension ByteReader {
     }
 
     /// Reads a length-prefixed list of bodies. Each takes at least one byte.
-    mutating func bodies<Body: CommandBody>(
+    package mutating func bodies<Body: CommandBody>(
         _ field: String, countMax: Int, as type: Body.Type
     ) throws(CodecError) -> [Body] {
         let count = try length(field, max: countMax)
@@ -53,7 +53,7 @@ extension ByteWriter {
 
     mutating func optionalTier(_ value: Tier?) { optional(value) { $0.byte($1.rawValue) } }
 
-    mutating func bodies(_ bodies: [some CommandBody]) {
+    package mutating func bodies(_ bodies: [some CommandBody]) {
         varint(UInt64(bodies.count))
         for body in bodies { body.write(to: &self) }
     }

@@ -49,7 +49,7 @@ public struct CommandOptions: CommandBody {
 
     func hasExplicitExpiry(of id: String) -> Bool { explicitExpiryIDs.contains { $0.hasSameBytes(as: id) } }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.optionalText(viewingNamespace)
         writer.texts(explicitExpiryIDs)
         writer.optionalText(tierDefaultExpiry)
@@ -73,7 +73,7 @@ public struct CommandOptions: CommandBody {
         writer.optionalText(namespace)
         writer.optionalText(relation)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         viewingNamespace = try reader.optionalText("viewing namespace")
         explicitExpiryIDs = try reader.ids("explicit expiries")
         tierDefaultExpiry = try reader.optionalText("default expiry of the tier")

@@ -21,11 +21,11 @@ public struct ExportExtras: CommandBody {
             self.value = value
         }
 
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             writer.text(key)
             writer.text(value)
         }
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             key = try reader.text("key")
             value = try reader.text("value")
         }
@@ -40,19 +40,19 @@ public struct ExportExtras: CommandBody {
         public var isVersionCurrent: Bool?
         public init(_ pending: PushedPending) { self.pending = pending }
 
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             pending.write(to: &writer)
             options.write(to: &writer)
             writer.optional(isVersionCurrent) { $0.byte($1 ? 1 : 0) }
         }
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             pending = try PushedPending(from: &reader)
             options = try CommandOptions(from: &reader)
             isVersionCurrent = try reader.bool("condition") ? try reader.bool("condition") : nil
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(explicitExpiries)
         writer.bodies(policySetters)
         writer.bodies(archivedLinks)
@@ -60,7 +60,7 @@ public struct ExportExtras: CommandBody {
         writer.bodies(requests)
         writer.bodies(subscriptions)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         explicitExpiries = try reader.bodies("explicit expiries", countMax: CommandLimits.batchMax, as: Pair.self)
         policySetters = try reader.bodies("stewards", countMax: CommandLimits.batchMax, as: Pair.self)
         archivedLinks = try reader.bodies("archived links", countMax: CommandLimits.idsMax, as: ImportedLink.self)

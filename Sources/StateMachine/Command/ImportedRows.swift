@@ -6,8 +6,10 @@ public struct ImportedMemory: CommandBody {
     public var memory: Memory
     public init(_ memory: Memory) { self.memory = memory }
 
-    func write(to writer: inout ByteWriter) { OutcomeCodec.write(memory, to: &writer) }
-    init(from reader: inout ByteReader) throws(CodecError) { memory = try OutcomeCodec.readMemory(from: &reader) }
+    package func write(to writer: inout ByteWriter) { OutcomeCodec.write(memory, to: &writer) }
+    package init(from reader: inout ByteReader) throws(CodecError) {
+        memory = try OutcomeCodec.readMemory(from: &reader)
+    }
 }
 
 /// A link from an import, with its validity interval.
@@ -29,14 +31,14 @@ public struct ImportedLink: CommandBody {
         self.observedBy = observedBy
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         key.write(to: &writer)
         writer.optionalText(createdAt)
         writer.optionalText(validFrom)
         writer.optionalText(validUntil)
         writer.optionalText(observedBy)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         key = try LinkKey(from: &reader)
         createdAt = try reader.optionalText("created_at")
         validFrom = try reader.optionalText("valid_from")
@@ -56,12 +58,12 @@ public struct ImportedAlias: CommandBody {
         self.createdAt = createdAt
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(entityID)
         writer.text(alias)
         writer.text(createdAt)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         entityID = try reader.text("entity_id")
         alias = try reader.text("alias")
         createdAt = try reader.text("created_at")
@@ -79,12 +81,12 @@ public struct ImportedArchive: CommandBody {
         self.reason = reason
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         OutcomeCodec.write(memory, to: &writer)
         writer.text(archivedAt)
         writer.text(reason)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         memory = try OutcomeCodec.readMemory(from: &reader)
         archivedAt = try reader.text("archived_at")
         reason = try reader.text("archive_reason")
@@ -104,13 +106,13 @@ public struct ImportedStandard: CommandBody {
         self.updatedAt = updatedAt
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(namespace)
         writer.text(memoryID)
         writer.optionalText(parent)
         writer.text(updatedAt)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         namespace = try reader.text("namespace")
         memoryID = try reader.text("standard_id")
         parent = try reader.optionalText("parent_namespace")

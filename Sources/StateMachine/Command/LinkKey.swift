@@ -9,12 +9,12 @@ public struct LinkKey: CommandBody {
         self.relation = relation
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(sourceID)
         writer.text(targetID)
         writer.text(relation)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         sourceID = try reader.text("source_id")
         targetID = try reader.text("target_id")
         relation = try reader.text("relation")

@@ -7,12 +7,12 @@ protocol PassagesCommand: CommandDefinition {
 }
 
 extension PassagesCommand {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(model)
         writer.bodies(items)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let model = try reader.modelTag()
         self.init(model: model, items: try reader.bodies("items", countMax: CommandLimits.vectorsMax, as: Item.self))
     }

@@ -21,11 +21,11 @@ public struct PushedPending: CommandBody {
             self.agentID = agentID
             self.approvedAt = approvedAt
         }
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             writer.text(agentID)
             writer.text(approvedAt)
         }
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             agentID = try reader.text("agent_id")
             approvedAt = try reader.text("approved_at")
         }
@@ -45,7 +45,7 @@ public struct PushedPending: CommandBody {
         self.votes = votes
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         request.write(to: &writer)
         writer.optionalText(memoryID)
         writer.text(namespace)
@@ -55,7 +55,7 @@ public struct PushedPending: CommandBody {
         writer.optionalText(decidedAt)
         writer.bodies(votes)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         request = try GovernedCommand(from: &reader)
         memoryID = try reader.optionalText("memory id")
         namespace = try reader.text("namespace")

@@ -16,11 +16,11 @@ public struct RemovalStep: CommandBody {
 
     public var rowsMax: Int { max(1, bytesMax / Self.rowBytes) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.signed(Int64(bytesMax))
         writer.optional(cursor) { $1.write(to: &$0) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         bytesMax = try reader.integer("step size")
         guard bytesMax > 0 else { throw reader.failure("step size: \(bytesMax) is not positive") }
         cursor = try reader.optional("cursor") { reader throws(CodecError) in try RemovalCursor(from: &reader) }
@@ -32,21 +32,21 @@ public struct RemovalCursor: CommandBody {
     /// The log index of the first step. Rows written after it are not removed.
     var firstIndex: UInt64
     /// The last row number that a forget has examined.
-    var row: Int64 = 0
+    package var row: Int64 = 0
     /// The last id that a purge has examined.
     var id = ""
     /// The latest `archived_at` in the archive when the purge began.
     var archivedAt = ""
 
-    init(firstIndex: UInt64) { self.firstIndex = firstIndex }
+    package init(firstIndex: UInt64) { self.firstIndex = firstIndex }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(firstIndex)
         writer.signed(row)
         writer.text(id)
         writer.text(archivedAt)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         firstIndex = try reader.varint("first index")
         row = try reader.signed("row")
         id = try reader.text("id")

@@ -19,7 +19,7 @@ public enum TitleCondition: CommandBody {
     /// Reads the `text` of an exported request. A version belongs to another log, so it becomes one that no memory has.
     public init(exported text: String) { self = [.absent, .exists].first { $0.text == text } ?? .version(0) }
 
-    func holds(for holder: Memory?) -> Bool {
+    package func holds(for holder: Memory?) -> Bool {
         switch self {
         case .absent: holder == nil
         case .exists: holder != nil
@@ -27,7 +27,7 @@ public enum TitleCondition: CommandBody {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .absent: writer.byte(0)
         case .exists: writer.byte(1)
@@ -37,7 +37,7 @@ public enum TitleCondition: CommandBody {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("title condition") {
         case 0: self = .absent
         case 1: self = .exists

@@ -28,7 +28,7 @@ public enum VectorBytes {
     private static let halfMax: Float = 65_504
 
     /// Rounds to the nearest half, ties to even. Values that are too large are clamped, and NaN becomes 0.
-    static func halfBytes(_ vector: [Float]) -> [UInt8] {
+    package static func halfBytes(_ vector: [Float]) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(vector.count * 2)
         for value in vector {
@@ -42,7 +42,7 @@ public enum VectorBytes {
     }
 
     /// - Parameter count: the number of consecutive, equally long vectors in `bytes`.
-    static func vectors(ofHalves bytes: UnsafeRawBufferPointer, count: Int) -> [[Float]] {
+    package static func vectors(ofHalves bytes: UnsafeRawBufferPointer, count: Int) -> [[Float]] {
         guard count > 0 else { return [] }
         let dimension = bytes.count / 2 / count
         return (0..<count).map { vector in
@@ -55,7 +55,7 @@ public enum VectorBytes {
     }
 
     /// Returns the vector as it reads back after being stored in half precision.
-    static func roundedToHalves(_ vector: [Float]) -> [Float] {
+    package static func roundedToHalves(_ vector: [Float]) -> [Float] {
         halfBytes(vector).withUnsafeBytes { vectors(ofHalves: $0, count: 1)[0] }
     }
 }

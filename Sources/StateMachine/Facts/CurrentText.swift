@@ -47,7 +47,7 @@ extension ApplyContext {
     }
 
     /// Whether a write of its source made a link.
-    func isMadeByWrite(_ key: LinkKey) throws(StoreError) -> Bool {
+    package func isMadeByWrite(_ key: LinkKey) throws(StoreError) -> Bool {
         try validity(of: key)?.observedBy.hasSameBytes(as: Self.writeMark) == true
     }
 

@@ -3,14 +3,14 @@
 /// A link counts while it is valid and its source is live, visible and in the namespace of its target. Linking needs
 /// the right to write only the source, so a link from another namespace would let an outsider displace a memory.
 /// From feature level 13 on, a chain passes over archived and expired memories.
-struct SuccessorChains {
-    struct Successor {
-        var id: String
-        var row: Int64
+package struct SuccessorChains {
+    package struct Successor {
+        package var id: String
+        package var row: Int64
         var linkedAt: String
     }
 
-    static let relation = "supersedes"
+    package static let relation = "supersedes"
     /// The number of links followed from one memory.
     static let lengthMax = 256
 
@@ -25,7 +25,7 @@ struct SuccessorChains {
     /// The direct successors that were looked up, by id. Several hits of a recall are often in one chain.
     private var known: [String: Successor?] = [:]
 
-    init(_ database: Database, visibility: VisibilityScope, now: String) throws(StoreError) {
+    package init(_ database: Database, visibility: VisibilityScope, now: String) throws(StoreError) {
         looksPastOlderLinks = database.has(.newestLinkWinsThroughArchive)
         var parts = QueryParts()
         parts.require("links.relation = ?", .text(Self.relation))
@@ -58,7 +58,7 @@ struct SuccessorChains {
 
     /// Returns the positions of the ids to which any `supersedes` link points. All others are current, which this shows
     /// at a fraction of the cost of `chain(after:)`.
-    static func positionsOfTargets(among ids: [String], _ database: Database) throws(StoreError) -> [Int] {
+    package static func positionsOfTargets(among ids: [String], _ database: Database) throws(StoreError) -> [Int] {
         let statement = try database.statement(database.has(.historyFixes) ? anyLinkSQL : liveLinkSQL)
         var positions: [Int] = []
         for (position, id) in ids.enumerated() {
@@ -76,7 +76,7 @@ struct SuccessorChains {
     /// Returns the successors of a memory in order, ending with the current one. It is empty for a current memory.
     ///
     /// The newest link decides among several successors, and its source is the current memory of a cycle.
-    mutating func chain(after memory: Memory) throws(StoreError) -> [Successor] {
+    package mutating func chain(after memory: Memory) throws(StoreError) -> [Successor] {
         var chain: [Successor] = []
         var positions = [memory.id: 0]
         while chain.count < Self.lengthMax,

@@ -27,7 +27,7 @@ extension FleetMap {
             .map(SubtreeRule.init(prefix:)).filter { $0.owners(in: self).count > 1 }
     }
 
-    func span(of pattern: String) -> String? {
+    package func span(of pattern: String) -> String? {
         let shards = owners(matching: pattern)
         return shards.count > 1 ? "'\(pattern)' spans the shards \(shards.joined(separator: ", "))" : nil
     }

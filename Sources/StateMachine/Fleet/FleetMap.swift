@@ -170,18 +170,18 @@ extension Placement: CommandBody {
         return Placement(subtree: part, shard: shard)
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         subtree.write(to: &writer)
         writer.text(shard)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         self.init(subtree: try Subtree(from: &reader), shard: try reader.shardName())
     }
 }
 
 extension FleetMap: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(version)
         writer.text(root)
         writer.bodies(placements)
@@ -192,7 +192,7 @@ extension FleetMap: CommandBody {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let (version, root) = (try reader.varint("map version"), try reader.shardName())
         let placements = try reader.bodies("placements", countMax: Self.placementsMax, as: Placement.self)
         guard zip(placements, placements.dropFirst()).allSatisfy({ Self.precedes($0, $1) }) else {

@@ -4,10 +4,10 @@
 // shard that is a few versions behind gets the present values of those names, and any other gets all settings.
 
 /// One setting and its present value.
-struct Setting: CommandBody {
+package struct Setting: CommandBody {
     /// The first byte of a name. A shard takes all settings in this order: it has keys before it requires them, and
     /// everything else before it finds itself among the shards and begins to serve.
-    enum Kind: UInt8, CaseIterable {
+    package enum Kind: UInt8, CaseIterable {
         case map = 1
         case key = 2
         case keyMode = 3
@@ -25,21 +25,21 @@ struct Setting: CommandBody {
     var value: [UInt8]?
 
     static let nameBytesMax = 1 + Subtree.prefixBytesMax
-    var name: [UInt8] { [kind.rawValue] + key }
+    package var name: [UInt8] { [kind.rawValue] + key }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(kind.rawValue)
         writer.blob(key)
         writer.optional(value) { $0.blob($1) }
     }
 
-    init(_ kind: Kind, key: [UInt8] = [], value: [UInt8]? = nil) {
+    package init(_ kind: Kind, key: [UInt8] = [], value: [UInt8]? = nil) {
         self.kind = kind
         self.key = key
         self.value = value
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         guard let kind = Kind(rawValue: try reader.byte("setting")) else { throw reader.failure("setting: unknown") }
         self.kind = kind
         key = try reader.blob("setting's key", max: Self.nameBytesMax)
@@ -100,7 +100,7 @@ extension Setting {
 extension Database {
     /// Returns the settings of one kind that exist.
     /// - Parameter key: If given, other settings may be left out.
-    func settings(
+    package func settings(
         _ kind: Setting.Kind, key: [UInt8]? = nil, _ fleet: FleetState
     ) throws(StoreError) -> [Setting] {
         func select(
@@ -148,7 +148,7 @@ extension Database {
     }
 
     /// Returns the settings whose names follow `name`, in the order of their names.
-    func settings(after name: [UInt8], _ fleet: FleetState) throws(StoreError) -> [Setting] {
+    package func settings(after name: [UInt8], _ fleet: FleetState) throws(StoreError) -> [Setting] {
         var found: [(name: [UInt8], setting: Setting)] = []
         for kind in Setting.Kind.allCases where kind.rawValue >= name.first ?? 0 {
             found += try settings(kind, fleet).map { ($0.name, $0) }.filter { name.lexicographicallyPrecedes($0.0) }
@@ -162,7 +162,7 @@ public struct SettingsCursor: Hashable, Sendable, Codable {
     /// The version that the shard has, or that it will have after the last page of all settings.
     public var version: UInt64
     /// While the shard takes all settings, the name of the last one that it has.
-    var name: [UInt8]?
+    package var name: [UInt8]?
 
     public init(version: UInt64) { self.version = version }
 
@@ -171,12 +171,12 @@ public struct SettingsCursor: Hashable, Sendable, Codable {
 }
 
 extension SettingsCursor: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(version)
         writer.optional(name) { $0.blob($1) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         version = try reader.varint("settings version")
         name = try reader.bool("name") ? try reader.blob("name", max: Setting.nameBytesMax) : nil
     }
@@ -187,17 +187,17 @@ public struct SettingsPage: CommandBody {
     static let countMax = 1_000
     private static let bytesMax = 256 << 10
 
-    var settings: [Setting] = []
+    package var settings: [Setting] = []
     /// If set, the page has every setting from after this name through that of `next`, or through the end.
-    var after: [UInt8]?
+    package var after: [UInt8]?
     /// The cursor for the next page.
     public var next: SettingsCursor
 
-    init(next: SettingsCursor) { self.next = next }
+    package init(next: SettingsCursor) { self.next = next }
 
     /// Adds as many settings as fit, and at least one.
     /// - Returns: How many were added.
-    mutating func fill(with all: [Setting]) -> Int {
+    package mutating func fill(with all: [Setting]) -> Int {
         var bytes = 0
         for setting in all.prefix(Self.countMax) where bytes < Self.bytesMax {
             settings.append(setting)
@@ -219,13 +219,13 @@ public struct SettingsPage: CommandBody {
 
     public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(settings)
         writer.optional(after) { $0.blob($1) }
         next.write(to: &writer)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         settings = try reader.bodies("settings", countMax: Self.countMax, as: Setting.self)
         after = try reader.bool("after") ? try reader.blob("after", max: Setting.nameBytesMax) : nil
         next = try SettingsCursor(from: &reader)

@@ -108,7 +108,7 @@ extension FleetState: CommandBody {
 
     public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.fixed64(id)
         writer.blob(secret)
         writer.text(shardName)
@@ -125,7 +125,7 @@ extension FleetState: CommandBody {
         writer.optional(lastStrayItem) { $1.write(to: &$0) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.fixed64("fleet")
         secret = try reader.blob("secret", max: Self.secretBytes)
         shardName = try reader.shardName()

@@ -92,7 +92,7 @@ extension CommandEnvelope {
 }
 
 extension GovernedCommand.Action {
-    var footprint: Footprint {
+    package var footprint: Footprint {
         switch self {
         case .store(let store): .names(store.namespace)
         case .delete(let delete): .ids(delete.id)

@@ -11,13 +11,13 @@ public struct Handover: Codable, Hashable, Sendable {
 }
 
 extension Handover: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(move)
         subtree.write(to: &writer)
         writer.text(target)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         self.init(move: try reader.varint("move"), subtree: try Subtree(from: &reader), target: try reader.shardName())
     }
 }

@@ -36,7 +36,7 @@ public struct LocalMove: Hashable, Sendable, Codable {
 }
 
 extension LocalMove: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(number)
         subtree.write(to: &writer)
         writer.text(source)
@@ -44,7 +44,7 @@ extension LocalMove: CommandBody {
         writer.byte(phase.rawValue)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         number = try reader.varint("move")
         subtree = try Subtree(from: &reader)
         source = try reader.shardName()

@@ -27,7 +27,7 @@ extension FleetState {
     }
 
     /// Whether a move has frozen rows here, or hidden ones.
-    var isMoving: Bool { move?.phase == .frozen || (move != nil && hidesRows) }
+    package var isMoving: Bool { move?.phase == .frozen || (move != nil && hidesRows) }
 
     /// Whether the store may have rows that this shard must not change.
     var protectsRows: Bool { hidesRows || isMoving }
@@ -102,7 +102,7 @@ extension ApplyContext {
 
     /// Returns an earlier state of a memory. Only feature level 13 puts it into the memory's last namespace if its own
     /// belongs to another shard.
-    func placedOnThisShard(_ old: Memory) throws(StoreError) -> Memory {
+    package func placedOnThisShard(_ old: Memory) throws(StoreError) -> Memory {
         guard meta.has(.historyFixes), !meta.has(.revertNeedsOwnNamespace), fleet?.owns(old.namespace) == false else {
             return old
         }
@@ -158,7 +158,7 @@ extension Database {
 extension Outcome {
     /// Whether the command named a row that the store lacks. Another shard may have it, now or after a move, so a fleet
     /// does not keep this outcome under an idempotency key.
-    var isAbsence: Bool {
+    package var isAbsence: Bool {
         switch self {
         case .notFound, .refused(.memoryMissing, _), .refused(.pendingMissing, _), .refused(.versionMissing, _): true
         case .archived(let ids, _): ids.isEmpty

@@ -1,10 +1,10 @@
 import CSQLite
 
 /// Exposes a shard's ownership to SQL as the function `ownership(namespace)`.
-final class OwnershipFunction {
-    var fleet: FleetState?
+package final class OwnershipFunction {
+    package var fleet: FleetState?
 
-    static func isServed(_ column: String) -> String { "ownership(\(column)) > 0" }
+    package static func isServed(_ column: String) -> String { "ownership(\(column)) > 0" }
     static func isWritable(_ column: String) -> String { "ownership(\(column)) = 2" }
 
     /// Registers the function with a connection. This object must outlive the connection.

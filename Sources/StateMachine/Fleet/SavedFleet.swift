@@ -1,12 +1,12 @@
 /// The one row of the table `fleet`: a shard's `FleetState`, and the log index of its last change. Its body is
 /// empty in a store that was restored outside its fleet.
-struct SavedFleet: Sendable {
-    var state: FleetState?
-    var index: UInt64 = 0
+package struct SavedFleet: Sendable {
+    package var state: FleetState?
+    package var index: UInt64 = 0
 
-    init() {}
+    package init() {}
 
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         guard database.has(.fleet),
             let row = try database.row("SELECT changed_index, body FROM fleet", [], { ($0.int64(0), $0.blob(1)) })
         else { return }
@@ -17,7 +17,7 @@ struct SavedFleet: Sendable {
 
 extension ApplyContext {
     /// Nil outside a fleet.
-    var fleet: FleetState? { savedFleet.state }
+    package var fleet: FleetState? { savedFleet.state }
 
     /// Replaces the fleet's state. On the root, a change of the shards or the map is a new version of the settings.
     func save(_ state: FleetState) throws(StoreError) {

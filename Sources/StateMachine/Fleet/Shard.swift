@@ -41,14 +41,14 @@ public struct Shard: Hashable, Sendable {
 }
 
 extension Shard: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(name)
         writer.varint(UInt64(number))
         writer.fixed64(identity)
         writer.texts(addresses)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         name = try reader.shardName()
         guard let number = UInt16(exactly: try reader.varint("shard number")) else {
             throw reader.failure("shard number: out of range")

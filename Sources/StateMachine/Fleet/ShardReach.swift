@@ -18,7 +18,7 @@ public struct ShardReach: Sendable {
         ShardReach(ranges: reaches.contains { $0.ranges == nil } ? nil : reaches.flatMap { $0.ranges ?? [] })
     }
 
-    init(ranges: [NamespaceRange]?) { self.ranges = ranges }
+    package init(ranges: [NamespaceRange]?) { self.ranges = ranges }
 
     /// - Parameter namespace: nil stands for all namespaces.
     public init(_ namespace: String?, orBelow: Bool) {

@@ -10,7 +10,7 @@ public struct ShardRecovery: Hashable, Sendable {
     public internal(set) var keepsStrayRows = false
     /// The number of the last move that began before all shards had reached feature level 13, or nil until they have.
     /// Only the root and the shards that joined later know it.
-    var upgradedAfterMove: UInt64?
+    package var upgradedAfterMove: UInt64?
     /// On the root, the epochs of the shards that own nothing and whose tombstones it has.
     public internal(set) var inheritedEpochs: [UInt64] = []
 
@@ -38,7 +38,7 @@ public struct ShardRecovery: Hashable, Sendable {
 }
 
 extension ShardRecovery: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.fixed64(replacedIdentity)
         for number in [replacedVersion, takenInIndex, mapVersion, knownVersion, firstVersion] { writer.varint(number) }
         writer.byte(keepsStrayRows ? 1 : 0)
@@ -54,7 +54,7 @@ extension ShardRecovery: CommandBody {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         replacedIdentity = try reader.fixed64("replaced cluster")
         replacedVersion = try reader.varint("replaced version")
         takenInIndex = try reader.varint("index")

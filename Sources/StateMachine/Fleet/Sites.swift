@@ -82,7 +82,7 @@ extension Table {
 }
 
 extension NodeSite: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(node)
         writer.optionalText(url)
         writer.optionalText(region)
@@ -91,7 +91,7 @@ extension NodeSite: CommandBody {
         writer.byte(isPreferredLeader ? 1 : 0)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         node = try reader.varint("node")
         url = try reader.bool("url") ? try reader.text("url", max: Shard.addressBytesMax) : nil
         region = try reader.bool("region") ? try reader.text("region", max: Self.nameBytesMax) : nil
@@ -102,12 +102,12 @@ extension NodeSite: CommandBody {
 }
 
 extension Sites: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(version)
         writer.bodies(nodes)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         version = try reader.varint("version")
         nodes = try reader.bodies("sites", countMax: Self.nodesMax, as: NodeSite.self)
     }

@@ -74,13 +74,13 @@ public struct Subtree: Hashable, Sendable, CustomStringConvertible, Codable {
 }
 
 extension Subtree: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(prefix)
         writer.byte(bucketRange.lowerBound)
         writer.byte(bucketRange.upperBound)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let prefix = try reader.text("subtree", max: Self.prefixBytesMax)
         let (first, last) = (try reader.byte("first bucket"), try reader.byte("last bucket"))
         guard first <= last else { throw reader.failure("buckets: the first is above the last") }

@@ -7,7 +7,7 @@ import Synchronization
 /// depends on these rules (`forget` by pattern) and nodes may be built with different Unicode versions, so characters
 /// newer than the oldest supported version map to themselves. The rules must never change for an existing index; a
 /// change requires a new index (`Schema`).
-struct CharacterTable {
+package struct CharacterTable {
     enum Kind: UInt8 {
         /// Ends a token.
         case separator
@@ -130,7 +130,7 @@ struct CharacterTable {
 
     /// Whether the code point is an emoji or another pictograph. Skin tone modifiers are in these ranges, but `rule`
     /// skips them first.
-    static func isSymbol(_ value: UInt32) -> Bool {
+    package static func isSymbol(_ value: UInt32) -> Bool {
         switch value {
         case 0x2300...0x23FF, 0x25A0...0x27BF, 0x2B00...0x2BFF, 0x1F000...0x1FAFF: true
         default: false

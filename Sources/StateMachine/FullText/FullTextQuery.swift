@@ -14,7 +14,7 @@ public enum SearchText {
     }
 
     /// Whether the unicode61 tokenizer treats this scalar as part of a token.
-    static func isTokenCharacter(_ scalar: Unicode.Scalar) -> Bool {
+    package static func isTokenCharacter(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,
             .letterNumber, .otherNumber, .privateUse:
@@ -24,8 +24,8 @@ public enum SearchText {
     }
 }
 
-enum FullTextQuery {
-    enum Join {
+package enum FullTextQuery {
+    package enum Join {
         /// OR, used by recall.
         case any
         /// AND, used by search.
@@ -33,12 +33,12 @@ enum FullTextQuery {
     }
 
     /// The query used when no words remain. FTS5 tokenizes it as the word "empty".
-    static let fallback = PhraseQuery(groups: [["_empty_"]])
+    package static let fallback = PhraseQuery(groups: [["_empty_"]])
     /// Maximum number of tokens in a query, which bounds the work per request. Each part of `2026-03-09` counts as one.
     /// Further tokens are ignored.
-    static let wordsMax = 1_024
+    package static let wordsMax = 1_024
 
-    static func make(_ text: String, join: Join) -> PhraseQuery {
+    package static func make(_ text: String, join: Join) -> PhraseQuery {
         let phrases = phrases(text)
         return phrases.isEmpty ? fallback : PhraseQuery(groups: phrases.map { [$0] }, join: join)
     }
@@ -52,7 +52,7 @@ enum FullTextQuery {
     }
 
     /// Removes invisible code points.
-    static func visible(_ text: String) -> String {
+    package static func visible(_ text: String) -> String {
         String(text.unicodeScalars.filter { !isInvisible($0) })
     }
 

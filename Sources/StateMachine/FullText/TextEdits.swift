@@ -1,24 +1,24 @@
 /// The texts that one batch of log entries added and removed.
-struct TextEdits: Sendable {
-    struct Edit {
-        var row: Int64
+package struct TextEdits: Sendable {
+    package struct Edit {
+        package var row: Int64
         /// 1 if the row gained the text, and -1 if it lost it.
-        var step: Int
-        var text: TokenSequence
+        package var step: Int
+        package var text: TokenSequence
     }
 
     let bytesMax: Int
     /// The index of the batch's last entry, once the batch is complete.
-    var index: UInt64 = 0
-    private(set) var edits: [Edit] = []
-    private(set) var heapBytes = 128
+    package var index: UInt64 = 0
+    package private(set) var edits: [Edit] = []
+    package private(set) var heapBytes = 128
     /// What the batch adds to the store's totals.
-    private(set) var totals = TextTotals()
+    package private(set) var totals = TextTotals()
 
-    init(bytesMax: Int) { self.bytesMax = bytesMax }
+    package init(bytesMax: Int) { self.bytesMax = bytesMax }
 
     /// False once edits may have been left out, because one command can remove any number of rows.
-    var isComplete: Bool { heapBytes <= bytesMax }
+    package var isComplete: Bool { heapBytes <= bytesMax }
 
     mutating func add(_ step: Int, row: Int64, _ columns: [String], _ segmenter: TextSegmenter) {
         guard isComplete else { return }

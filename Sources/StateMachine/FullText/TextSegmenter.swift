@@ -7,8 +7,8 @@
 ///
 /// The segmenter determines token boundaries, and `CharacterTable` classifies the characters. The boundaries must never
 /// change for an existing index (`Schema`). Only one thread may use a segmenter at a time.
-final class TextSegmenter {
-    enum Purpose {
+package final class TextSegmenter {
+    package enum Purpose {
         /// Text that is being indexed.
         case document
         /// Text that is being searched for.
@@ -19,7 +19,7 @@ final class TextSegmenter {
     ///   - word: the normalized token, valid only during the call.
     ///   - isColocated: whether the token has the same position as the previous one.
     /// - Returns: 0 to continue, or a nonzero code that stops tokenization.
-    typealias Receiver = (_ word: UnsafeRawBufferPointer, _ isColocated: Bool) -> Int32
+    package typealias Receiver = (_ word: UnsafeRawBufferPointer, _ isColocated: Bool) -> Int32
 
     private static let numberSign: UInt8 = 0x23
 
@@ -36,7 +36,9 @@ final class TextSegmenter {
     /// if another token follows, so that its position is the same as in the document.
     private var trailingNgrams: [[UInt8]] = []
 
-    func tokenize(_ text: UnsafeRawBufferPointer, for purpose: Purpose, _ receive: Receiver) -> Int32 {
+    package init() {}
+
+    package func tokenize(_ text: UnsafeRawBufferPointer, for purpose: Purpose, _ receive: Receiver) -> Int32 {
         resetCurrent()
         trailingNgrams.removeAll(keepingCapacity: true)
         let code = tokenize(text, as: .typed, purpose, receive)
@@ -259,7 +261,7 @@ final class TextSegmenter {
 
 extension TextSegmenter {
     /// Returns the tokens of a query, in order.
-    func words(of query: String) -> [[UInt8]] {
+    package func words(of query: String) -> [[UInt8]] {
         var query = query
         return query.withUTF8 { bytes in
             var words: [[UInt8]] = []
@@ -272,7 +274,7 @@ extension TextSegmenter {
     }
 
     /// Splits runs in scripts without spaces into the n-grams of the index, and leaves other words as they were typed.
-    func segments(of text: String) -> [String] {
+    package func segments(of text: String) -> [String] {
         if ComposedText.isASCII(text) { return [text] }
         var chunks: [String] = []
         var run: [Unicode.Scalar] = []

@@ -1,22 +1,22 @@
 /// The tokens of a row's title, content and tags as hashes, in which phrases match as in the full-text index.
-struct TokenSequence: Sendable {
+package struct TokenSequence: Sendable {
     /// FTS5 ignores the bytes of a token beyond this length.
     private static let tokenBytesMax = 32_768
     /// Separates columns, because a phrase cannot span two of them.
-    static let gap = 0
+    package static let gap = 0
 
     /// The lowest bit marks a token that has the same position as the previous one.
-    let entries: [Int]
+    package let entries: [Int]
     private let sizes: (positions: Int32, bytes: Int32)
 
     /// The number of tokens, without colocated ones.
-    var length: Int { Int(sizes.positions) }
+    package var length: Int { Int(sizes.positions) }
     /// The size of the original text.
-    var textBytes: Int { Int(sizes.bytes) }
+    package var textBytes: Int { Int(sizes.bytes) }
     /// The memory that it takes, including its allocation's header and its slot in a collection.
-    var heapBytes: Int { Self.heapBytes(of: TextTotals(rows: 1, tokens: entries.count)) }
+    package var heapBytes: Int { Self.heapBytes(of: TextTotals(rows: 1, tokens: entries.count)) }
 
-    static func heapBytes(of totals: TextTotals) -> Int { 112 * totals.rows + 8 * totals.tokens }
+    package static func heapBytes(of totals: TextTotals) -> Int { 112 * totals.rows + 8 * totals.tokens }
 
     init(_ columns: [String], _ segmenter: TextSegmenter) {
         let bytes = columns.reduce(0) { $0 + $1.utf8.count }
@@ -39,12 +39,12 @@ struct TokenSequence: Sendable {
     }
 
     /// - Parameter row: a statement whose current row begins with the columns title, content and tags.
-    init(_ row: Statement, _ segmenter: TextSegmenter) {
+    package init(_ row: Statement, _ segmenter: TextSegmenter) {
         self.init([row.text(0), row.text(1), row.text(2)], segmenter)
     }
 
     /// Returns a 63-bit hash with the process's secret key, so that no writer can make two tokens collide.
-    static func hash(_ token: UnsafeRawBufferPointer) -> Int {
+    package static func hash(_ token: UnsafeRawBufferPointer) -> Int {
         var hasher = Hasher()
         hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: token.prefix(tokenBytesMax)))
         return hasher.finalize() & ~1

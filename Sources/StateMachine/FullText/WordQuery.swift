@@ -3,13 +3,13 @@
 ///
 /// The number of tokens is limited, and no quote or NUL from the input reaches FTS5. FTS5 tokenizes each phrase as it
 /// does documents, so that `localhost:3000` matches as written.
-enum WordQuery {
+package enum WordQuery {
     /// The query used when no words remain. It matches no row.
     static let nothing = PhraseQuery(groups: [[""]])
 
     /// - Parameter isLoose: in scripts without spaces, makes each n-gram a separate phrase, like the words of other
     ///   scripts.
-    static func make(
+    package static func make(
         _ text: String, join: FullTextQuery.Join, isLoose: Bool = false, _ segmenter: TextSegmenter
     ) -> PhraseQuery {
         var left = FullTextQuery.wordsMax
@@ -41,7 +41,7 @@ enum WordQuery {
 
     /// Splits the text into words. The operators AND, OR, NOT and NEAR are dropped, as in ai-memory v0.6.3, unless the
     /// query has no other words.
-    static func phrases(_ text: String) -> [String] {
+    package static func phrases(_ text: String) -> [String] {
         let words = text.unicodeScalars.split { $0.properties.isWhitespace }.map { word in
             word.reduce(into: "") { $0.unicodeScalars.append($1 == "\"" || $1 == "\0" ? " " : $1) }
         }

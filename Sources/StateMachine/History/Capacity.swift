@@ -23,7 +23,7 @@ extension Table {
 }
 
 extension Database {
-    func capacity() throws(StoreError) -> Capacity {
+    package func capacity() throws(StoreError) -> Capacity {
         if has(.records) {
             let changed = try row("SELECT outcomes, outcome_bytes, stream_changes FROM capacity", []) {
                 Capacity(outcomes: $0.int64(0), outcomeBytes: $0.int64(1), streamChanges: $0.int64(2))

@@ -66,7 +66,9 @@ extension ApplyContext {
     }
 
     /// Returns the links that a revert of a deleted memory would bring back.
-    func links(deletedWith id: String, through version: UInt64 = Change.indexMax) throws(StoreError) -> [LinkKey] {
+    package func links(
+        deletedWith id: String, through version: UInt64 = Change.indexMax
+    ) throws(StoreError) -> [LinkKey] {
         guard let removal = try database.lastWrite(of: id, through: version), removal.kind == .deleted,
             let kept = try keptState(removal.number)
         else { return [] }
@@ -76,7 +78,7 @@ extension ApplyContext {
         }
     }
 
-    func aliases(deletedBy change: Change) throws(StoreError) -> Set<String> {
+    package func aliases(deletedBy change: Change) throws(StoreError) -> Set<String> {
         let rows = try keptState(change.number)?.rows ?? []
         return Set(rows.filter { $0.tableNumber == Table.aliases.number }.map { $0.values[1].asText })
     }
@@ -124,7 +126,7 @@ extension ApplyContext {
 
 extension Change {
     /// An SQL condition for the changes that were caused by the removal with the number `?1`, which they precede.
-    static let cascadesSQL = """
+    package static let cascadesSQL = """
         origin = '\(cascade)' AND number < ?1 AND number >= coalesce((
             SELECT number FROM changes WHERE number < ?1 AND number >= (?1 >> \(sequenceBits) << \(sequenceBits))
             AND \(isHistorySQL) ORDER BY number DESC LIMIT 1), ?1 >> \(sequenceBits) << \(sequenceBits))

@@ -9,6 +9,8 @@ public struct Evictions: Hashable, Sendable {
     /// below the age of the oldest one.
     public var lastOutcomeAgeSeconds: Int64?
     public var changes: Int64 = 0
+
+    package init() {}
 }
 
 extension ApplyContext {

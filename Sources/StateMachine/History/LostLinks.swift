@@ -10,7 +10,7 @@ extension PendingRow {
 
 extension ApplyContext {
     /// Returns the links of a deleted memory whose other end this shard does not have.
-    func lostLinks(of id: String, through version: UInt64 = Change.indexMax) throws(StoreError) -> [LinkKey] {
+    package func lostLinks(of id: String, through version: UInt64 = Change.indexMax) throws(StoreError) -> [LinkKey] {
         try otherEnds(deletedWith: id, through: version).filter { $0.namespace == nil }.map(\.link)
     }
 

@@ -3,7 +3,7 @@
 extension Database {
     /// Whether this shard owns a stored outcome with a text of the memory. Like a request, an outcome stays in its
     /// namespace when the memory leaves it. Below feature level 13, no command could erase it.
-    func hasOutcome(quoting id: String, _ fleet: FleetState) throws(StoreError) -> Bool {
+    package func hasOutcome(quoting id: String, _ fleet: FleetState) throws(StoreError) -> Bool {
         guard has(.historyFixes) else { return false }
         let sql =
             "SELECT namespace, outcome FROM sessions WHERE instr(?1, substr(outcome, 2, 1)) AND instr(outcome, ?2)"
@@ -17,7 +17,7 @@ extension Database {
     }
 
     /// Does the work of `hasOutcome` for many ids in one scan.
-    func idsQuotedInOutcomes(among ids: Set<String>, _ fleet: FleetState) throws(StoreError) -> Set<String> {
+    package func idsQuotedInOutcomes(among ids: Set<String>, _ fleet: FleetState) throws(StoreError) -> Set<String> {
         guard has(.historyFixes) else { return [] }
         if ids.count == 1, let id = ids.first { return try hasOutcome(quoting: id, fleet) ? ids : [] }
         var found = Set<String>()

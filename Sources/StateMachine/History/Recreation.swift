@@ -1,7 +1,7 @@
 /// Brings a removed memory back in a state that only its history has, from feature level 13 on.
 extension ApplyContext {
     /// Returns where a memory was when it was removed. Its id belongs to those who can see that place.
-    func lastPlace(of id: String) throws(StoreError) -> Change.Place? {
+    package func lastPlace(of id: String) throws(StoreError) -> Change.Place? {
         let last = try database.lastWrite(of: id)
         if last?.kind == .deleted { return last?.place }
         return try archivedRow(id).map { Change.Place(of: $0.memory) } ?? last?.place

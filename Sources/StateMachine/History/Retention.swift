@@ -15,7 +15,7 @@ public struct Retention: Hashable, Sendable {
     /// How many changes of a namespace stay in the audit log after newer ones have displaced them from the stream.
     public var changesPerNamespace: Int64 = 10_000
     /// The value of `textBytes`, or nil for its default.
-    var chosenTextBytes: Int64?
+    package var chosenTextBytes: Int64?
 
     /// The total size of all earlier texts. The default leaves room for a raised limit per namespace.
     public var textBytes: Int64 {
@@ -29,17 +29,17 @@ public struct Retention: Hashable, Sendable {
 }
 
 /// The row of `retention`.
-struct RetentionState {
-    var limits = Retention()
+package struct RetentionState {
+    package var limits = Retention()
     /// No change up to this number has a text any more.
     var textsRemovedThrough: Int64 = 0
     /// The time at which history was first trimmed, or 0. Earlier builds kept decided approval requests forever, so
     /// their age counts from this time at the earliest.
-    var sinceNanoseconds: Int64 = 0
+    package var sinceNanoseconds: Int64 = 0
 
     init() {}
 
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         guard database.has(.history) else { return }
         if database.has(.historyFixes) {
             limits.chosenTextBytes = try database.row("SELECT text_bytes FROM history_limit", []) { $0.int64(0) }
@@ -63,16 +63,16 @@ struct RetentionState {
 }
 
 /// The next rows that have outlived their retention, each list oldest first.
-struct ExpiredHistory {
+package struct ExpiredHistory {
     static let rowsMax = Retention.trimmedRowsMax
 
     var changes: [Int64]
     var texts: [Int64]
     var requests: [Int64]
 
-    var count: Int { changes.count + texts.count + requests.count }
+    package var count: Int { changes.count + texts.count + requests.count }
 
-    init(_ database: Database, _ state: RetentionState, now: Int64, textsNow: Int64) throws(StoreError) {
+    package init(_ database: Database, _ state: RetentionState, now: Int64, textsNow: Int64) throws(StoreError) {
         func oldChanges(after number: Int64, seconds: Int64, now: Int64) throws(StoreError) -> [Int64] {
             let cutoff = Timestamp.adding(seconds: -seconds, to: now)
             let page = try database.rows(

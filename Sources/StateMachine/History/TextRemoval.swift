@@ -16,7 +16,7 @@ extension PendingRow {
         UPDATE pending SET stored_id = json_extract(payload, '$.id') WHERE memory_id IS NULL AND json_valid(payload)
         """
     /// Replaces a removed title or content. An empty text would not be valid in an export.
-    static let removedText = "(removed)"
+    package static let removedText = "(removed)"
 
     /// Returns the request without the memory's title, content, tags and metadata.
     func withoutText() throws(StoreError) -> PendingRow {

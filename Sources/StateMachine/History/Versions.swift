@@ -7,7 +7,7 @@ extension ChangeKind {
 
 extension Change {
     /// An SQL condition for the changes by which a caller, a peer or expiry wrote or removed a memory of this store.
-    static let isWriteSQL = """
+    package static let isWriteSQL = """
         \(isHistorySQL) AND origin IS NOT '\(correction)' AND other IS NOT NULL \
         AND detail IS NOT '\(promotedByRecall)'
         """
@@ -15,7 +15,7 @@ extension Change {
 
 extension Database {
     /// Returns the newest change that wrote or removed a memory at or before a version, without its `before`.
-    func lastWrite(of id: String, through version: UInt64 = Change.indexMax) throws(StoreError) -> Change? {
+    package func lastWrite(of id: String, through version: UInt64 = Change.indexMax) throws(StoreError) -> Change? {
         try row(
             """
             SELECT \(changeColumns(before: "NULL")) FROM changes WHERE id = ?1 AND number < ?2 AND \(Change.isWriteSQL)
@@ -25,7 +25,7 @@ extension Database {
     }
 
     /// Calls `body` with each state of a memory whose version is below `limit`, newest first, until it returns false.
-    func forEachVersion(
+    package func forEachVersion(
         of id: String, below limit: UInt64, _ body: (Memory) throws(StoreError) -> Bool
     ) throws(StoreError) {
         var limit = limit
@@ -58,7 +58,7 @@ extension Database {
     }
 
     /// Returns one state of a memory, or nil if it is not kept.
-    func version(_ version: UInt64, of id: String) throws(StoreError) -> Memory? {
+    package func version(_ version: UInt64, of id: String) throws(StoreError) -> Memory? {
         var found: Memory?
         try forEachVersion(of: id, below: min(version, Change.indexMax) + 1) { memory in
             found = memory.version == version ? memory : nil
@@ -69,7 +69,7 @@ extension Database {
 
     /// Returns the archived state of a memory, unless the memory was live again afterwards. The archive stores no
     /// version, so the state gets that of the write before the archiving, or else the index of the archiving itself.
-    func archivedVersion(of id: String) throws(StoreError) -> Memory? {
+    package func archivedVersion(of id: String) throws(StoreError) -> Memory? {
         let archived = try row("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1", [.text(id)]) {
             ArchivedMemory($0).memory
         }

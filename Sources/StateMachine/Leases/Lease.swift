@@ -16,13 +16,13 @@ public struct Lease: CommandBody {
         ttlSeconds = claim.ttlMilliseconds / 1_000
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(name)
         writer.varint(token)
         writer.text(holder)
         writer.varint(ttlSeconds)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         name = try reader.text("lease name", max: Self.nameBytesMax)
         token = try reader.varint("token")
         holder = try reader.text("holder")
@@ -43,11 +43,11 @@ public struct LeaseCondition: CommandBody, CustomStringConvertible {
     /// The form that `If-Lease` takes. It is stored in outcomes, so it must not change.
     public var description: String { "\(name)/\(token)" }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(name)
         writer.varint(token)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         name = try reader.text("lease name", max: Lease.nameBytesMax)
         token = try reader.varint("token")
     }
@@ -100,22 +100,22 @@ extension LeaseClaim {
 }
 
 extension Value {
-    static func unsigned(_ number: UInt64) -> Value { .integer(Int64(bitPattern: number)) }
+    package static func unsigned(_ number: UInt64) -> Value { .integer(Int64(bitPattern: number)) }
 }
 
 extension Database {
     /// - Parameter clauses: the part of the query that follows the table's name.
-    func leaseClaims(_ clauses: String, _ values: [Value] = []) throws(StoreError) -> [LeaseClaim] {
+    package func leaseClaims(_ clauses: String, _ values: [Value] = []) throws(StoreError) -> [LeaseClaim] {
         guard has(.history) else { return [] }
         let columns = Table.leases.columns.joined(separator: ", ")
         return try rows("SELECT \(columns) FROM leases \(clauses)", values) { LeaseClaim($0) }
     }
 
-    func firstClaim(to name: String) throws(StoreError) -> LeaseClaim? {
+    package func firstClaim(to name: String) throws(StoreError) -> LeaseClaim? {
         try leaseClaims("WHERE name = ?1 ORDER BY number LIMIT 1", [.text(name)]).first
     }
 
-    func claim(to name: String, ticket: String) throws(StoreError) -> LeaseClaim? {
+    package func claim(to name: String, ticket: String) throws(StoreError) -> LeaseClaim? {
         try leaseClaims("WHERE ticket = ?1 AND +name = ?2", [.text(ticket), .text(name)]).first
     }
 }

@@ -7,8 +7,14 @@ public struct Erasure: Hashable, Sendable {
     public var id: String
     public var at: String
 
+    package init(index: UInt64, id: String, at: String) {
+        self.index = index
+        self.id = id
+        self.at = at
+    }
+
     /// The id under which the scrub after a move between shards is listed.
-    static let moveID = "(move)"
+    package static let moveID = "(move)"
 }
 
 /// What a node is doing to remove erased text from its files. The raw values are stored.

@@ -1,11 +1,11 @@
 import JSON
 
 /// The fields of a memory's metadata that queries can filter on.
-struct MetadataFields: Hashable {
+package struct MetadataFields: Hashable {
     /// `agent_id`, as text; nil when absent or null.
-    var agentID: String?
+    package var agentID: String?
     /// `scope`, as text; `private` when absent or null.
-    var scope: String
+    package var scope: String
 
     init(metadata: String) {
         if let author = Self.soleAuthor(metadata) {
@@ -32,7 +32,7 @@ struct MetadataFields: Hashable {
     }
 
     /// Parses metadata as a JSON object. Returns nil if it is empty or malformed.
-    static func object(_ metadata: String) -> JSONObject? {
+    package static func object(_ metadata: String) -> JSONObject? {
         if metadata.utf8.count <= 2 { return nil }
         do {
             return try JSONValue.parse(metadata).objectValue

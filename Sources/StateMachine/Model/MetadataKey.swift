@@ -8,7 +8,7 @@ public enum MetadataKey {
     // MARK: From ai-memory v0.6.3, at every level
 
     /// The agent that first stored the memory.
-    static let author = "agent_id"
+    package static let author = "agent_id"
     /// The memory's visibility. It is `private` if this is absent.
     static let scope = "scope"
     /// The policy of a namespace's standard.
@@ -16,14 +16,14 @@ public enum MetadataKey {
     /// Marks a registered entity, with the value `entity`. Other values belong to the caller.
     static let kind = "kind"
     /// The ids of the memories that a summary replaced.
-    static let derivedFrom = "derived_from"
+    package static let derivedFrom = "derived_from"
     /// The authors and writers of those memories.
     static let sourceAuthors = "consolidated_from_agents"
 
     // MARK: Written by apply
 
     /// The writer of the current text, if that is not the author. Level 4.
-    static let writer = "updated_by"
+    package static let writer = "updated_by"
     /// The subject of a message whose title had to be made unique. Level 4.
     static let messageTitle = "message_title"
     /// A `MemorySignature`. Apply marks a verified one with a space after the metadata's JSON text. Level 5.
@@ -44,7 +44,7 @@ public enum MetadataKey {
     /// The format from which `mneme mine` read the text.
     static let minedFrom = "mined_from"
     /// The conversation or note that has the text. Only the miner reads the other members with this prefix.
-    static let minedID = "mined_id"
+    package static let minedID = "mined_id"
 
     // MARK: Comparison of facts
 

@@ -25,7 +25,7 @@ public struct ModelState: Hashable, Sendable {
     /// Reports by node id. A node without models has no entry, and a removed node may still have one.
     public var nodes: [UInt64: Node] = [:]
     /// The log index of the last entry that dropped vectors of memories whose text did not change.
-    var droppedIndex: UInt64 = 0
+    package var droppedIndex: UInt64 = 0
 
     public init() {}
 
@@ -45,7 +45,7 @@ public struct ModelState: Hashable, Sendable {
 }
 
 extension ModelState {
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         self.init()
         guard database.has(.embeddingModels) else { return }
         external = try ExternalModel.all(in: database)

@@ -1,12 +1,12 @@
 /// Treats namespaces as slash-separated paths.
 ///
 /// Paths are never normalized: `a//b` stays as the caller wrote it.
-enum NamespacePath {
+package enum NamespacePath {
     /// Limits the work for hostile input. Validation already rejects paths this deep.
     static let ancestorsMax = 64
 
     /// Returns the path and its ancestors: `a/b/c` gives `a/b/c`, `a/b` and `a`. An empty path gives none.
-    static func ancestors(_ path: String) -> [String] {
+    package static func ancestors(_ path: String) -> [String] {
         var result: [String] = []
         var rest = path[...]
         while !rest.isEmpty && result.count < ancestorsMax {
@@ -19,7 +19,7 @@ enum NamespacePath {
 
     /// Returns the patterns of the subtrees that contain the path, innermost first: `a/b` gives `a/b/**`, `a/**` and
     /// `**`. Each appears in every Unicode spelling, and a path that is itself a pattern is left out.
-    static func subtrees(around path: String) -> [String] {
+    package static func subtrees(around path: String) -> [String] {
         let patterns = ancestors(path).flatMap { ComposedText.variants(of: $0 + "/**") } + [Grant.everywhere]
         return patterns.filter { !$0.hasSameBytes(as: path) }
     }
@@ -31,7 +31,7 @@ enum NamespacePath {
     }
 
     /// Number of non-empty segments.
-    static func depth(_ path: String) -> Int {
+    package static func depth(_ path: String) -> Int {
         var depth = 0
         var inSegment = false
         for byte in path.utf8 {
@@ -45,5 +45,5 @@ enum NamespacePath {
         return depth
     }
 
-    static func isHierarchical(_ path: String) -> Bool { path.utf8.contains(UInt8(ascii: "/")) }
+    package static func isHierarchical(_ path: String) -> Bool { path.utf8.contains(UInt8(ascii: "/")) }
 }

@@ -1,7 +1,12 @@
 /// One namespace, or a namespace and all below it. Names are compared byte by byte.
-struct NamespaceRange {
-    var root: String
-    var isSubtree = false
+package struct NamespaceRange {
+    package var root: String
+    package var isSubtree: Bool
+
+    package init(root: String, isSubtree: Bool = false) {
+        self.root = root
+        self.isSubtree = isSubtree
+    }
 
     /// Returns the namespaces that both ranges contain. Two ranges are either nested or disjoint.
     func intersection(_ other: NamespaceRange) -> NamespaceRange? {
@@ -11,7 +16,7 @@ struct NamespaceRange {
     }
 
     /// Returns the namespaces that both lists contain, where nil stands for all namespaces.
-    static func intersection(_ first: [NamespaceRange]?, _ second: [NamespaceRange]?) -> [NamespaceRange]? {
+    package static func intersection(_ first: [NamespaceRange]?, _ second: [NamespaceRange]?) -> [NamespaceRange]? {
         guard let first, let second else { return first ?? second }
         return first.flatMap { range in second.compactMap { range.intersection($0) } }
     }

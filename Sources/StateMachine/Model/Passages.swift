@@ -4,7 +4,7 @@
 /// constants would associate stored vectors with the wrong passages.
 public struct Passages: Sendable {
     /// Content up to this length is one passage.
-    static let shortBytesMax = 900
+    package static let shortBytesMax = 900
     /// The maximum number of passages embedded per memory. If there are more, the embedded ones are spread evenly over
     /// the content.
     public static let vectorsMax = 16
@@ -19,7 +19,7 @@ public struct Passages: Sendable {
     private let title: String
     private let content: String
     /// How many passages cover the content.
-    let count: Int
+    package let count: Int
 
     public init(title: String, content: String) {
         self.title = title
@@ -30,7 +30,7 @@ public struct Passages: Sendable {
     }
 
     /// The indexes of the passages that are embedded, in ascending order. The first and last are always included.
-    var embedded: [Int] {
+    package var embedded: [Int] {
         count <= Self.vectorsMax
             ? Array(0..<count) : (0..<Self.vectorsMax).map { $0 * (count - 1) / (Self.vectorsMax - 1) }
     }
@@ -43,7 +43,7 @@ public struct Passages: Sendable {
     }
 
     /// The model input for each vector of a text that has no title, which is that of a record.
-    var untitledTexts: [String] { embedded.map(text) }
+    package var untitledTexts: [String] { embedded.map(text) }
 
     /// Prefixes a passage with the start of its memory's title, which often names the topic.
     public static func titled(_ passage: String, title: String) -> String {
@@ -51,7 +51,7 @@ public struct Passages: Sendable {
     }
 
     /// Returns the passage at `index`, which must be less than `count`.
-    func text(_ index: Int) -> String {
+    package func text(_ index: Int) -> String {
         guard count > 1 else { return content }
         var content = content
         return content.withUTF8 { bytes in

@@ -8,5 +8,5 @@ public enum RefusedText: Hashable, Sendable {
 
     /// The vectors that stand for a refusal. No model's unit vector equals them.
     public static let marker: [[Float]] = [[0]]
-    static let conditionSQL = "vectors = x'0000'"
+    package static let conditionSQL = "vectors = x'0000'"
 }

@@ -71,7 +71,9 @@ enum Authorship {
 
 extension Memory {
     /// The `agent_id` in the metadata, or nil if it is missing or anonymous.
-    var author: String? { MetadataFields(metadata: metadata).agentID.flatMap { Authorship.isNamed($0) ? $0 : nil } }
+    package var author: String? {
+        MetadataFields(metadata: metadata).agentID.flatMap { Authorship.isNamed($0) ? $0 : nil }
+    }
 }
 
 /// Agent-to-agent messages, which are stored as memories in the recipient's inbox namespace.
@@ -79,7 +81,7 @@ public enum MessageRow {
     private static let prefix = "_messages/"
     /// The subject is cut to this length, so that the title stays valid after the id is appended.
     private static let subjectScalarsMax = 380
-    static let isNotMessageSQL = "memories.namespace NOT GLOB '\(prefix)*'"
+    package static let isNotMessageSQL = "memories.namespace NOT GLOB '\(prefix)*'"
 
     /// Returns the name of an agent's inbox namespace.
     public static func inbox(of agent: String) -> String { prefix + agent }

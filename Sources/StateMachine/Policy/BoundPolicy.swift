@@ -19,7 +19,7 @@ public struct BoundPolicy: Sendable {
     var isInherited = false
 
     /// - Returns: nil if the standard holds no valid policy.
-    init?(name: String, standard: Memory?) {
+    package init?(name: String, standard: Memory?) {
         guard let standard, let value = standard.metadataObject[MetadataKey.governance] else { return nil }
         // A standard can have any metadata, which need not be a policy.
         do throws(GovernancePolicy.ParseError) { rules = try GovernancePolicy(value) } catch { return nil }
@@ -27,7 +27,7 @@ public struct BoundPolicy: Sendable {
         source = .standard(standard)
     }
 
-    init?(_ rule: SubtreeRule) {
+    package init?(_ rule: SubtreeRule) {
         guard let policy = rule.policy else { return nil }
         (name, rules, source, isInherited) = (rule.pattern, policy, .rule(author: rule.author), true)
     }
@@ -35,7 +35,7 @@ public struct BoundPolicy: Sendable {
     var standard: Memory? { if case .standard(let memory) = source { memory } else { nil } }
 
     /// The agent that `owner` means for a memory that does not exist yet.
-    var owner: String? {
+    package var owner: String? {
         switch source {
         case .standard(let memory): MetadataFields(metadata: memory.metadata).agentID
         case .rule(let author): author

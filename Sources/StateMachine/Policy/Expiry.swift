@@ -49,7 +49,7 @@ extension ApplyContext {
     }
 
     /// Returns the unexpired memory with this title.
-    func titleHolder(_ namespace: String, _ title: String, at: String) throws(StoreError) -> Memory? {
+    package func titleHolder(_ namespace: String, _ title: String, at: String) throws(StoreError) -> Memory? {
         guard let held = try memory(equivalentTo: namespace, title)?.memory, try !isExpired(held, at: at) else {
             return nil
         }

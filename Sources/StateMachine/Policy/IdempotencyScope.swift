@@ -5,7 +5,7 @@
 extension Idempotency {
     /// Appends a line feed and the owner to the key. Client keys cannot contain a line feed, so scoped and unscoped
     /// keys never collide.
-    func owned(by envelope: CommandEnvelope) -> Idempotency {
+    package func owned(by envelope: CommandEnvelope) -> Idempotency {
         var owned = Idempotency(key: "\(key)\n\(Self.owner(envelope.caller ?? ""))", requestDigest: requestDigest)
         if let version = envelope.command.expectedVersion {
             owned.requestDigest = SHA256Digest.of(requestDigest + Array(String(version).utf8))
@@ -23,7 +23,7 @@ extension Idempotency {
 
     /// Returns the owner for a caller name. The CLI's per-process names map to the empty owner, because
     /// `--idempotency-key` is meant for retrying from another process.
-    static func owner(_ name: String) -> String {
+    package static func owner(_ name: String) -> String {
         let stable = Authorship.withoutProcessID(of: name)
         return stable.hasSameBytes(as: name) || name.utf8.starts(with: "ai:".utf8) ? stable : ""
     }

@@ -4,11 +4,11 @@ extension LinkKey {
     /// the far future.
     public static let openEnd = "2262-01-01T00:00:00+00:00"
 
-    var values: [Value] { [.text(sourceID), .text(targetID), .text(relation)] }
+    package var values: [Value] { [.text(sourceID), .text(targetID), .text(relation)] }
 }
 
 extension ImportedLink {
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         self.init(
             key: LinkKey(sourceID: statement.text(0), targetID: statement.text(1), relation: statement.text(2)),
             createdAt: statement.text(3), validFrom: statement.optionalText(4), validUntil: statement.optionalText(5),

@@ -4,7 +4,7 @@
 // a namespace is evaluated by itself, and the strictest decision wins.
 
 /// The result of evaluating policies: allow, deny with a reason, or queue until all the approvers have agreed.
-enum PolicyDecision: Hashable {
+package enum PolicyDecision: Hashable {
     case allow
     case deny(String)
     case queue([GovernancePolicy.Approver])
@@ -18,7 +18,7 @@ enum PolicyDecision: Hashable {
         }
     }
 
-    var needsApproval: Bool { if case .queue = self { true } else { false } }
+    package var needsApproval: Bool { if case .queue = self { true } else { false } }
 
     /// The denial reason for a request that cannot be queued for approval, or nil if it is allowed.
     var denialReason: String? {
@@ -281,7 +281,7 @@ extension ApplyContext {
         }
     }
 
-    func policySetter(of namespace: String) throws(StoreError) -> String? {
+    package func policySetter(of namespace: String) throws(StoreError) -> String? {
         try row("SELECT agent_id FROM stewards WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
     }
 

@@ -4,12 +4,12 @@
 // outcome depends on one, and the node proposes it again with the root's answer. No other write waits for the root.
 
 /// What a shard other than the root knows about the agent behind the command being applied.
-struct RemoteRegistration {
-    var agent: String?
+package struct RemoteRegistration {
+    package var agent: String?
     /// Nil if the root was not asked.
-    var isRegistered: Bool?
+    package var isRegistered: Bool?
     /// Whether a policy has needed the answer that is missing.
-    var wasMissed = false
+    package var wasMissed = false
 
     /// The requester of a pending action. Below feature level 13 the root is never asked, and a registration is assumed.
     static func ofRequester(_ agent: String, _ approver: Credential?) -> Self {

@@ -26,7 +26,7 @@ public struct SubtreeRule: Hashable, Sendable {
     public func allows(region: String?) -> Bool { regions.isEmpty || region.map(regions.contains) ?? false }
 
     /// The prefixes whose rules hold in a namespace, innermost first.
-    static func prefixes(around namespace: String) -> [String] {
+    package static func prefixes(around namespace: String) -> [String] {
         NamespacePath.ancestors(ComposedText.of(namespace)) + [""]
     }
 
@@ -35,14 +35,14 @@ public struct SubtreeRule: Hashable, Sendable {
 }
 
 extension SubtreeRule: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(prefix)
         writer.optionalText(policy?.json.text)
         writer.texts(regions)
         writer.optionalText(author)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         prefix = try reader.text("subtree", max: Subtree.prefixBytesMax)
         if let text = try reader.optionalText("policy") {
             do { policy = try GovernancePolicy(JSONValue.parse(text)) } catch {
@@ -61,7 +61,7 @@ public struct SubtreeRules: Sendable {
 
     init() {}
 
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         guard database.has(.fleet) else { return }
         for body in try database.rows("SELECT body FROM subtree_rules", [], { $0.blob(0) }) {
             let rule = try SubtreeRule(stored: body)
@@ -80,14 +80,14 @@ public struct SubtreeRules: Sendable {
         set { byPrefix[Array(prefix.utf8)] = newValue.isEmpty ? nil : newValue }
     }
 
-    func filter(_ isIncluded: (SubtreeRule) -> Bool) -> SubtreeRules {
+    package func filter(_ isIncluded: (SubtreeRule) -> Bool) -> SubtreeRules {
         var rules = self
         rules.byPrefix = byPrefix.filter { isIncluded($0.value) }
         return rules
     }
 
     /// Returns the rules that hold in a namespace, innermost first.
-    func over(_ namespace: String) -> [SubtreeRule] {
+    package func over(_ namespace: String) -> [SubtreeRule] {
         guard !byPrefix.isEmpty else { return [] }
         return SubtreeRule.prefixes(around: namespace).compactMap { byPrefix[Array($0.utf8)] }
     }

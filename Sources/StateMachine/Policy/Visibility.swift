@@ -3,17 +3,17 @@
 /// From a viewing namespace (a request's `as_agent`), a caller sees memories with the scope `collective`, all memories
 /// in that namespace, and memories with the scope `team`, `unit` or `org` at or below its first, second or third
 /// ancestor, respectively. Names are compared byte by byte.
-struct Visibility {
-    let own: String
-    let shared: [(scope: String, root: String)]
+package struct Visibility {
+    package let own: String
+    package let shared: [(scope: String, root: String)]
 
-    init(from viewingNamespace: String) {
+    package init(from viewingNamespace: String) {
         own = viewingNamespace
         shared = zip(["team", "unit", "org"], NamespacePath.ancestors(viewingNamespace).dropFirst()).map { ($0, $1) }
     }
 
     /// The scopes that are visible in a namespace, one bit for each `RowScope`.
-    func scopes(in namespace: String) -> UInt8 {
+    package func scopes(in namespace: String) -> UInt8 {
         if namespace.hasSameBytes(as: own) { return (1 << RowScope.other) - 1 }
         var visible: UInt8 = 1 << RowScope.number("collective")
         for (scope, root) in shared where namespace.utf8.starts(with: root.utf8) {
@@ -23,7 +23,7 @@ struct Visibility {
         return visible
     }
 
-    func includes(_ memory: Memory) -> Bool {
+    package func includes(_ memory: Memory) -> Bool {
         let bit: UInt8 = 1 << RowScope.number(MetadataFields(metadata: memory.metadata).scope)
         return scopes(in: memory.namespace) & bit != 0
     }
@@ -31,29 +31,41 @@ struct Visibility {
 
 /// Restricts which memories a request can see, by the caller's viewing namespace and the namespaces that its key may
 /// read.
-struct VisibilityScope {
-    var viewingNamespace: String?
-    var namespaces: NamespaceSet?
+package struct VisibilityScope {
+    package var viewingNamespace: String?
+    package var namespaces: NamespaceSet?
     /// Whether the store may have rows of another shard.
-    var hidesUnowned = false
+    package var hidesUnowned: Bool
+
+    package init(viewingNamespace: String? = nil, namespaces: NamespaceSet? = nil, hidesUnowned: Bool = false) {
+        self.viewingNamespace = viewingNamespace
+        self.namespaces = namespaces
+        self.hidesUnowned = hidesUnowned
+    }
 
     /// Whether the caller sees less than an administrator does.
-    var isRestricted: Bool { viewingNamespace != nil || namespaces != nil }
-    var hidesRows: Bool { isRestricted || hidesUnowned }
+    package var isRestricted: Bool { viewingNamespace != nil || namespaces != nil }
+    package var hidesRows: Bool { isRestricted || hidesUnowned }
 }
 
 extension QueryParts {
     /// The SQL expressions for the scope and namespace of the memory that a table's row refers to.
-    struct ScopeColumns {
-        var scope: String
-        var namespace: String
+    package struct ScopeColumns {
+        package var scope: String
+        package var namespace: String
         /// A second namespace in the row, which the key must also be able to read.
         var origin: String?
 
-        static let memories = ScopeColumns(scope: "memories.scope", namespace: "memories.namespace")
-        static let archive = ScopeColumns(
+        package init(scope: String, namespace: String, origin: String? = nil) {
+            self.scope = scope
+            self.namespace = namespace
+            self.origin = origin
+        }
+
+        package static let memories = ScopeColumns(scope: "memories.scope", namespace: "memories.namespace")
+        package static let archive = ScopeColumns(
             scope: "coalesce(json_extract(archive.metadata, '$.scope'), 'private')", namespace: "archive.namespace")
-        static let pending = ScopeColumns(
+        package static let pending = ScopeColumns(
             scope: "coalesce(\(ofTarget("scope")), json_extract(pending.payload, '$.metadata.scope'), 'private')",
             namespace: "coalesce(\(ofTarget("namespace")), pending.namespace)", origin: "pending.namespace")
 
@@ -64,12 +76,12 @@ extension QueryParts {
 
     /// Returns an SQL condition that matches an id exactly. The first comparison uses the case-insensitive index, and
     /// the second checks the case.
-    static func hasID(_ column: String) -> String {
+    package static func hasID(_ column: String) -> String {
         "memories.id COLLATE NOCASE = \(column) AND memories.id = \(column)"
     }
 
     /// Adds the rule of `Visibility` as an SQL condition. Without a viewing namespace or a key, everything is visible.
-    mutating func requireVisible(from visibility: VisibilityScope, in columns: ScopeColumns = .memories) {
+    package mutating func requireVisible(from visibility: VisibilityScope, in columns: ScopeColumns = .memories) {
         require(columns.namespace, within: visibility.namespaces)
         if let origin = columns.origin { require(origin, within: visibility.namespaces) }
         if visibility.hidesUnowned { require(OwnershipFunction.isServed(columns.origin ?? columns.namespace)) }
@@ -91,7 +103,9 @@ extension QueryParts {
 
     /// Adds conditions that the memories whose ids are in these columns are visible.
     /// - Parameter orArchived: an id without a live memory is checked against its archived row.
-    mutating func requireVisible(from visibility: VisibilityScope, ids columns: [String], orArchived: Bool = false) {
+    package mutating func requireVisible(
+        from visibility: VisibilityScope, ids columns: [String], orArchived: Bool = false
+    ) {
         guard visibility.hidesRows else { return }
         for column in columns {
             var inner = QueryParts()
@@ -124,13 +138,13 @@ extension ApplyContext {
 }
 
 /// Numbers the visibility scopes of memories, for use as bit positions in a mask.
-enum RowScope {
+package enum RowScope {
     static let names = ["private", "team", "unit", "org", "collective"]
     /// The number for any unknown scope. Such rows are visible only to queries that do not check scopes (`asAgent` is
     /// nil).
-    static let other = UInt8(names.count)
+    package static let other = UInt8(names.count)
 
-    static func number(_ scope: String) -> UInt8 {
+    package static func number(_ scope: String) -> UInt8 {
         names.firstIndex { $0.hasSameBytes(as: scope) }.map { UInt8($0) } ?? other
     }
 }

@@ -49,7 +49,7 @@ public struct OwnVectors: CommandBody, Codable {
     fileprivate var bytes: [UInt8] { VectorBytes.bytes(Array(all.joined())) }
 
     /// Returns the greatest cosine between one of these vectors and the first of `query`.
-    func cosine(to query: OwnVectors) -> Double {
+    package func cosine(to query: OwnVectors) -> Double {
         all.reduce(-1) { greatest, vector in
             var (product, squares, querySquares) = (0.0, 0.0, 0.0)
             for (left, right) in zip(vector, query.all[0]) {
@@ -61,12 +61,12 @@ public struct OwnVectors: CommandBody, Codable {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(UInt64(all.count))
         for vector in all { writer.blob(VectorBytes.bytes(vector)) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         var all: [[Float]] = []
         for _ in 0..<(try reader.length("vectors", max: RecordLimits.vectorsMax)) {
             let bytes = try reader.blob("vector", max: 4 * RecordLimits.dimensionMax)
@@ -103,7 +103,7 @@ extension Table {
 }
 
 extension Database {
-    func ownVectors(_ version: Int64) throws(StoreError) -> OwnVectors? {
+    package func ownVectors(_ version: Int64) throws(StoreError) -> OwnVectors? {
         guard has(.externalVectors) else { return nil }
         return try row("SELECT dimension, vectors FROM record_vectors WHERE version = ?1", [.integer(version)]) { row in
             OwnVectors(stored: row.withBytes(1, VectorBytes.floats), dimension: Int(row.int64(0)))

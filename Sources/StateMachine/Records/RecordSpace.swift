@@ -6,7 +6,7 @@
 public struct RecordSpace: CommandBody, Codable {
     /// The labels, each followed by 0. The bytes 0 and 1 within a label are written as 1 1 and 1 2, so that paths sort
     /// label by label.
-    let path: [UInt8]
+    package let path: [UInt8]
 
     /// - Parameter labels: texts that are not empty.
     public init(_ labels: some Sequence<String>) {
@@ -20,7 +20,7 @@ public struct RecordSpace: CommandBody, Codable {
         self.path = path
     }
 
-    init(path: [UInt8]) { self.path = path }
+    package init(path: [UInt8]) { self.path = path }
 
     public var labels: [String] {
         path.split(separator: 0).map { escaped in
@@ -39,9 +39,9 @@ public struct RecordSpace: CommandBody, Codable {
         return String(decoding: Array(parts.joined(separator: [slash])), as: UTF8.self)
     }
 
-    func write(to writer: inout ByteWriter) { writer.blob(path) }
+    package func write(to writer: inout ByteWriter) { writer.blob(path) }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         path = try reader.blob("space", max: 3 * RecordLimits.nameBytesMax)
         guard Self(labels).path == path else { throw reader.failure("space: not a list of labels") }
     }
@@ -75,14 +75,14 @@ public struct RecordSelection: CommandBody, Codable {
         self.keyBefore = lesser(start + [0xFF], keyBefore.map { Array($0.utf8) } ?? [0xFF])
     }
 
-    var range: RecordRange {
+    package var range: RecordRange {
         var range = RecordRange(space, isPrefix: isPrefix)
         (range.keyFrom, range.keyBefore) = (keyFrom, keyBefore)
         return range
     }
 
     /// Returns the part of the selection that lies in the namespaces, as sorted ranges that do not overlap.
-    func ranges(within namespaces: NamespaceSet?) -> [RecordRange] {
+    package func ranges(within namespaces: NamespaceSet?) -> [RecordRange] {
         let whole = range
         guard let namespaces else { return [whole] }
         var ranges: [RecordRange] = []
@@ -95,14 +95,14 @@ public struct RecordSelection: CommandBody, Codable {
         return ranges
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         space.write(to: &writer)
         writer.byte(isPrefix ? 1 : 0)
         writer.blob(keyFrom)
         writer.blob(keyBefore)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         space = try RecordSpace(from: &reader)
         isPrefix = try reader.bool("is prefix")
         keyFrom = try reader.blob("first key", max: RecordLimits.nameBytesMax)
@@ -111,18 +111,18 @@ public struct RecordSelection: CommandBody, Codable {
 }
 
 /// A range of keys in each space of a range of paths. Lower bounds are inclusive, and upper bounds are exclusive.
-struct RecordRange: Hashable {
-    var lower: [UInt8]
-    var upper: [UInt8]
+package struct RecordRange: Hashable {
+    package var lower: [UInt8]
+    package var upper: [UInt8]
     var keyFrom: [UInt8] = []
     var keyBefore: [UInt8] = [0xFF]
 
     /// The range as an SQL condition on `StoredRecord.tablesSQL`, with `values` as the parameters 2 to 5.
-    static let conditionSQL = "s.path >= ?2 AND s.path < ?3 AND r.key >= ?4 AND r.key < ?5"
+    package static let conditionSQL = "s.path >= ?2 AND s.path < ?3 AND r.key >= ?4 AND r.key < ?5"
 
-    var values: [Value] { [lower, upper, keyFrom, keyBefore].map { .blob($0) } }
+    package var values: [Value] { [lower, upper, keyFrom, keyBefore].map { .blob($0) } }
 
-    func contains(_ record: StoredRecord) -> Bool { contains(record.space, record.key) }
+    package func contains(_ record: StoredRecord) -> Bool { contains(record.space, record.key) }
 
     func contains(_ space: RecordSpace, _ key: String) -> Bool {
         let (path, key) = (space.path, key.utf8)
@@ -131,7 +131,7 @@ struct RecordRange: Hashable {
     }
 
     /// Returns what follows a record in key order: the rest of its space, and then the further spaces.
-    func parts(after space: RecordSpace, _ key: String, isDescending: Bool) -> [RecordRange] {
+    package func parts(after space: RecordSpace, _ key: String, isDescending: Bool) -> [RecordRange] {
         var (same, further) = (self, self)
         same.lower = greater(lower, space.path)
         same.upper = lesser(upper, space.path + [0])
@@ -147,7 +147,7 @@ struct RecordRange: Hashable {
 }
 
 extension RecordRange {
-    init(_ space: RecordSpace, isPrefix: Bool) {
+    package init(_ space: RecordSpace, isPrefix: Bool) {
         self.init(lower: space.path, upper: space.path + [isPrefix ? 0xFF : 0])
     }
 }
@@ -164,4 +164,6 @@ private func lesser(_ left: [UInt8], _ right: [UInt8]) -> [UInt8] {
     left.lexicographicallyPrecedes(right) ? left : right
 }
 
-func greater(_ left: [UInt8], _ right: [UInt8]) -> [UInt8] { left.lexicographicallyPrecedes(right) ? right : left }
+package func greater(_ left: [UInt8], _ right: [UInt8]) -> [UInt8] {
+    left.lexicographicallyPrecedes(right) ? right : left
+}

@@ -23,7 +23,7 @@ public struct RecordContent: CommandBody {
         self.vectors = vectors
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.blob(value)
         writer.byte((isJSON ? Self.jsonFlag : 0) | (vectors == nil ? 0 : Self.vectorsFlag))
         writer.optionalText(text)
@@ -31,7 +31,7 @@ public struct RecordContent: CommandBody {
         vectors?.write(to: &writer)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         value = try reader.blob("value", max: RecordLimits.valueBytesMax)
         let flags = try reader.byte("flags")
         guard flags <= Self.jsonFlag | Self.vectorsFlag else { throw reader.failure("flags: \(flags) is unknown") }
@@ -95,7 +95,7 @@ public struct RecordStep: CommandBody {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         func begin(_ number: UInt8, _ place: some CommandBody, _ key: String? = nil, _ content: RecordContent? = nil) {
             writer.byte(number)
             place.write(to: &writer)
@@ -116,7 +116,7 @@ public struct RecordStep: CommandBody {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("step") {
         case 1: action = try .put(reader.space(), key: reader.key(), RecordContent(from: &reader))
         case 2: action = try .delete(reader.space(), key: reader.key())
@@ -142,7 +142,7 @@ public enum RecordResult: CommandBody {
     case checked
     case skipped
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .put(let version):
             writer.byte(1)
@@ -162,7 +162,7 @@ public enum RecordResult: CommandBody {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("result") {
         case 1: self = try .put(version: reader.signed("version"))
         case 2: self = try .appended(key: reader.key(), version: reader.signed("version"))
@@ -180,7 +180,7 @@ extension StoredRecord: CommandBody {
         RecordContent(value ?? [], isJSON: isJSON, text: text, ttlNanoseconds: ttlNanoseconds, vectors: vectors)
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         space.write(to: &writer)
         writer.text(key)
         content.write(to: &writer)
@@ -188,7 +188,7 @@ extension StoredRecord: CommandBody {
         writer.optional(expiresNanoseconds) { $0.signed($1) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let (space, key, content) = try (reader.space(), reader.key(), RecordContent(from: &reader))
         self.init(space, key, content, version: try reader.signed("version"), at: 0)
         spaceID = try reader.signed("space id")

@@ -68,7 +68,7 @@ extension Table {
 /// The counters of all records. They include expired and deleted records whose rows have not been removed yet.
 public struct RecordTotals: Hashable, Sendable {
     /// The version of the last put.
-    var version: Int64 = 0
+    package var version: Int64 = 0
     /// The number in the key of the last append.
     var appended: Int64 = 0
     public var records: Int64 = 0
@@ -77,7 +77,7 @@ public struct RecordTotals: Hashable, Sendable {
 
     init() {}
 
-    init(_ database: Database) throws(StoreError) {
+    package init(_ database: Database) throws(StoreError) {
         guard database.has(.records),
             let stored = try database.row("SELECT * FROM record_totals", [], { row in (1...4).map(row.int64) })
         else { return }

@@ -6,7 +6,7 @@
 /// The numbers under which `passages` and the embedding backlog know a text. A memory has its row number, and a record
 /// has its negated version.
 public enum VectorRow {
-    static func ofRecord(_ version: Int64) -> Int64 { -version }
+    package static func ofRecord(_ version: Int64) -> Int64 { -version }
 
     /// Returns the version of the record, or nil if the row is that of a memory.
     public static func recordVersion(_ row: Int64) -> Int64? { row < 0 ? 0 &- row : nil }

@@ -3,7 +3,7 @@
 /// Until `finish`, it changes only the tables that decide which records exist and which vectors fit, and no state
 /// outside SQLite except the digest. A command can therefore still be refused after some of its steps, by rolling back
 /// to a savepoint. Values, texts and the change stream are written by `finish`.
-struct RecordWriter {
+package struct RecordWriter {
     private enum Effect {
         case added(StoredRecord, replacing: StoredRecord?)
         case removed(StoredRecord)
@@ -81,7 +81,7 @@ struct RecordWriter {
     }
 
     /// Returns the number of a key that an append may have chosen.
-    static func appendedNumber(_ key: String) -> Int64? {
+    package static func appendedNumber(_ key: String) -> Int64? {
         guard key.utf8.count == appendedDigits, let number = Int64(key), number <= adoptedNumberMax else { return nil }
         return number
     }

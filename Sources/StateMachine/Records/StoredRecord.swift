@@ -50,26 +50,26 @@ public struct StoredRecord: Hashable, Sendable, Codable {
     /// How well the text matches a query, or the cosine to its vector.
     public var score: Double?
 
-    var contentBytes: Int { valueBytes + (textBytes ?? 0) }
-    var nameBytes: Int { space.path.count + key.utf8.count }
+    package var contentBytes: Int { valueBytes + (textBytes ?? 0) }
+    package var nameBytes: Int { space.path.count + key.utf8.count }
 }
 
 extension StoredRecord {
-    static let columnsSQL = """
+    package static let columnsSQL = """
         r.version, r.space, s.path, r.key, r.created_at, r.updated_at, r.ttl, r.expires_at, r.is_json, r.value_bytes, \
         r.text_bytes
         """
     /// The join that visits records in the order of spaces and keys.
     static let tablesSQL = "record_spaces s CROSS JOIN records r ON r.space = s.id"
     /// The condition that a record has neither expired at the time in parameter 1 nor been deleted by a sweep.
-    static let isLiveSQL = """
+    package static let isLiveSQL = """
         ((r.expires_at IS NULL OR r.expires_at > ?1) AND NOT EXISTS (
             SELECT 1 FROM record_sweeps w WHERE r.version <= w.version AND s.path >= w.lower AND s.path < w.upper
             AND r.key >= w.key_from AND r.key < w.key_before))
         """
 
     /// Reads the current row of a statement that selected `columnsSQL`.
-    init(_ row: Statement) {
+    package init(_ row: Statement) {
         func optional(_ column: Int32) -> Int64? { row.isNull(column) ? nil : row.int64(column) }
         self.init(
             version: row.int64(0), spaceID: row.int64(1), space: RecordSpace(path: row.blob(2)), key: row.text(3),
@@ -98,7 +98,7 @@ extension Database {
         "\(selectRecords) FROM records r CROSS JOIN record_spaces s ON s.id = r.space WHERE r.version = ?2"
 
     /// Returns the row with this name, and whether it is live rather than expired or swept.
-    func recordRow(
+    package func recordRow(
         _ space: RecordSpace, _ key: String, at now: Int64
     ) throws(StoreError) -> (record: StoredRecord, isLive: Bool)? {
         try row(Self.recordByName, [.integer(now), .blob(space.path), .blob(Array(key.utf8))], Self.recordRow)
@@ -109,7 +109,7 @@ extension Database {
     }
 
     /// Returns the live record that has this version.
-    func record(version: Int64, at now: Int64) throws(StoreError) -> StoredRecord? {
+    package func record(version: Int64, at now: Int64) throws(StoreError) -> StoredRecord? {
         try recordRow(version: version, at: now).flatMap { $0.isLive ? $0.record : nil }
     }
 
@@ -117,7 +117,7 @@ extension Database {
     /// - Parameter onlyLive: whether to pass over expired and swept rows, which SQLite does several times faster.
     /// - Returns: whether all rows were visited.
     @discardableResult
-    func scanRecords(
+    package func scanRecords(
         in range: RecordRange, at now: Int64, descending: Bool = false, onlyLive: Bool = false,
         _ visit: (StoredRecord, _ isLive: Bool) throws(StoreError) -> Bool
     ) throws(StoreError) -> Bool {
@@ -133,7 +133,7 @@ extension Database {
     }
 
     /// Counts the first `limit` rows of a range, and the live records among them.
-    func countRecords(
+    package func countRecords(
         in range: RecordRange, at now: Int64, limit: Int = .max
     ) throws(StoreError) -> (rows: Int, live: Int) {
         try row(
@@ -144,17 +144,17 @@ extension Database {
         ) { (Int($0.int64(0)), Int($0.int64(1))) } ?? (0, 0)
     }
 
-    func recordValue(_ version: Int64) throws(StoreError) -> [UInt8] {
+    package func recordValue(_ version: Int64) throws(StoreError) -> [UInt8] {
         let value = try row("SELECT value FROM record_values WHERE version = ?1", [.integer(version)]) { $0.blob(0) }
         guard let value else { throw StoreError(doing: "read record \(version)", message: "its value is missing") }
         return value
     }
 
-    func recordText(_ version: Int64) throws(StoreError) -> String? {
+    package func recordText(_ version: Int64) throws(StoreError) -> String? {
         try row("SELECT text FROM record_texts WHERE version = ?1", [.integer(version)]) { $0.text(0) }
     }
 
-    func loadContent(of record: inout StoredRecord) throws(StoreError) {
+    package func loadContent(of record: inout StoredRecord) throws(StoreError) {
         if record.value == nil { record.value = try recordValue(record.version) }
         if record.textBytes != nil { record.text = try recordText(record.version) }
     }
@@ -171,7 +171,8 @@ extension ChangeKind {
 
 extension Change {
     /// `ChangeKind.isOfRecord` as an SQL condition.
-    static let isOfRecordSQL = "(kind IN (\(ChangeKind.recordPut.rawValue), \(ChangeKind.recordDeleted.rawValue)))"
+    package static let isOfRecordSQL =
+        "(kind IN (\(ChangeKind.recordPut.rawValue), \(ChangeKind.recordDeleted.rawValue)))"
 
     /// Describes the put or the removal of a record. The id is empty, so that no lookup of a memory finds the change.
     init(_ kind: ChangeKind, of record: StoredRecord) {

@@ -4,35 +4,37 @@ import CSQLite
 /// One SQLite connection with its prepared statements.
 ///
 /// It is opened without SQLite's own mutex, so only one thread may use it at a time.
-final class Database {
-    enum Mode {
+package final class Database {
+    package enum Mode {
         case readWrite
         case readOnly
     }
 
-    let handle: OpaquePointer
-    let path: String
+    package let handle: OpaquePointer
+    package let path: String
     /// An object that must outlive the connection. It is released after the deinit has closed the connection.
     private let owner: AnyObject?
     /// The predicate behind the SQL function `row_passes`.
-    let rowPredicate = RowPredicate()
+    package let rowPredicate = RowPredicate()
     /// The state of the SQL function `ownership`.
-    let ownership = OwnershipFunction()
+    package let ownership = OwnershipFunction()
     /// The tokenizer of the full-text index on this connection.
-    let segmenter = TextSegmenter()
+    package let segmenter = TextSegmenter()
     private var statements: [String: Statement] = [:]
     /// The schema version that this connection sees, set by callers after reading `meta`. Changing it clears the
     /// statement cache, because statements are prepared for one schema.
-    var schemaVersion = Schema.version {
+    package var schemaVersion = Schema.version {
         didSet { if schemaVersion != oldValue { statements.removeAll() } }
     }
 
     /// Maximum size of the statement cache. Queries are built from a few fixed parts, so it is not reached in practice.
     private static let statementsMax = 256
-    static let busyMilliseconds: Int32 = 5_000
+    package static let busyMilliseconds: Int32 = 5_000
 
     /// - Parameter fileSystem: the name of an SQLite VFS, or nil for the default.
-    init(path: String, fileSystem: String?, mode: Mode, cacheBytes: Int, keeping owner: AnyObject?) throws(StoreError) {
+    package init(
+        path: String, fileSystem: String?, mode: Mode, cacheBytes: Int, keeping owner: AnyObject?
+    ) throws(StoreError) {
         var opened: OpaquePointer?
         let access = mode == .readWrite ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY
         let flags = access | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE
@@ -87,17 +89,17 @@ final class Database {
     /// A connection may be closed because a sync failed, and the kernel may have dropped the unsynced pages. A second
     /// sync would then succeed, the checkpoint would rely on a WAL that is not on disk, and a power loss during the
     /// checkpoint would corrupt both files. Frames left in the WAL are recovered by the next open.
-    func setCheckpointsOnClose(_ isOn: Bool) throws(StoreError) {
+    package func setCheckpointsOnClose(_ isOn: Bool) throws(StoreError) {
         guard mneme_sqlite_set_checkpoint_on_close(handle, isOn ? 1 : 0) == SQLITE_OK else {
             throw Database.error(handle, doing: "configure \(path)")
         }
     }
 
     /// The number of page reads that have failed checksum verification on this thread.
-    static var checksumFailureCount: Int64 { mneme_page_sums_changed_page().count }
+    package static var checksumFailureCount: Int64 { mneme_page_sums_changed_page().count }
 
     /// An error message that identifies the last page to fail checksum verification on this thread.
-    static var checksumFailureMessage: String {
+    package static var checksumFailureMessage: String {
         let page = mneme_page_sums_changed_page()
         let unit = page.is_in_write_ahead_file != 0 ? "frame" : "page"
         return "page checksum mismatch: \(unit) \(page.number) at byte \(page.offset)"
@@ -105,7 +107,7 @@ final class Database {
 
     /// Builds a `StoreError` from the connection's last SQLite error.
     /// - Parameter file: the connection whose file caused the error, if it is not `handle`.
-    static func error(_ handle: OpaquePointer, doing: String, file: OpaquePointer? = nil) -> StoreError {
+    package static func error(_ handle: OpaquePointer, doing: String, file: OpaquePointer? = nil) -> StoreError {
         let code = sqlite3_extended_errcode(handle)
         var message = sqlite3_errmsg(handle).map { String(cString: $0) } ?? "unknown error"
         var suffix = ""
@@ -125,13 +127,13 @@ final class Database {
     }
 
     /// Runs SQL that has no parameters, and discards any result rows.
-    func execute(_ sql: String) throws(StoreError) {
+    package func execute(_ sql: String) throws(StoreError) {
         let code = sqlite3_exec(handle, sql, nil, nil, nil)
         guard code == SQLITE_OK else { throw Database.error(handle, doing: "run \(Statement.short(sql))") }
     }
 
     /// Returns the prepared statement for `sql`, cached per connection. The caller must reset it after use.
-    func statement(_ sql: String) throws(StoreError) -> Statement {
+    package func statement(_ sql: String) throws(StoreError) -> Statement {
         if let known = statements[sql] { return known }
         if statements.count >= Database.statementsMax { statements.removeAll() }
         let adapted = has(.accessesAreSeparate) ? sql : withAbsentTablesEmpty(AccessCounts.withoutTable(sql))
@@ -141,7 +143,7 @@ final class Database {
     }
 
     /// Runs `sql` and returns the first column of the first row.
-    func integer(_ sql: String) throws(StoreError) -> Int64 {
+    package func integer(_ sql: String) throws(StoreError) -> Int64 {
         let statement = try statement(sql)
         defer { statement.reset() }
         guard try statement.step() else {
@@ -150,7 +152,7 @@ final class Database {
         return statement.int64(0)
     }
 
-    func text(_ sql: String) throws(StoreError) -> String {
+    package func text(_ sql: String) throws(StoreError) -> String {
         let statement = try statement(sql)
         defer { statement.reset() }
         guard try statement.step() else {
@@ -160,7 +162,7 @@ final class Database {
     }
 
     /// Returns the number of pages that this connection has written since the previous call.
-    func takePagesWritten() -> Int64 {
+    package func takePagesWritten() -> Int64 {
         var current: Int32 = 0
         var highest: Int32 = 0
         guard sqlite3_db_status(handle, SQLITE_DBSTATUS_CACHE_WRITE, &current, &highest, 1) == SQLITE_OK else {

@@ -2,8 +2,8 @@
 ///
 /// The SQL consists of fixed fragments. Caller-supplied text is passed only as an argument, which prevents SQL
 /// injection.
-struct QueryParts {
-    enum Argument {
+package struct QueryParts {
+    package enum Argument {
         case text(String)
         case integer(Int64)
         case double(Double)
@@ -11,27 +11,29 @@ struct QueryParts {
         case filter(ValueFilter)
     }
 
-    private(set) var conditions: [String] = []
-    private(set) var arguments: [Argument] = []
+    package private(set) var conditions: [String] = []
+    package private(set) var arguments: [Argument] = []
+
+    package init() {}
 
     /// Adds a condition.
     /// - Parameter condition: SQL with one `?` for each argument, in order.
-    mutating func require(_ condition: String, _ arguments: Argument...) { require(condition, with: arguments) }
+    package mutating func require(_ condition: String, _ arguments: Argument...) { require(condition, with: arguments) }
 
-    mutating func require(_ condition: String, with arguments: [Argument]) {
+    package mutating func require(_ condition: String, with arguments: [Argument]) {
         conditions.append(condition)
         self.arguments.append(contentsOf: arguments)
     }
 
-    mutating func append(_ others: QueryParts) {
+    package mutating func append(_ others: QueryParts) {
         conditions.append(contentsOf: others.conditions)
         arguments.append(contentsOf: others.arguments)
     }
 
-    var whereClause: String { conditions.isEmpty ? "" : "WHERE " + conditions.joined(separator: " AND ") }
+    package var whereClause: String { conditions.isEmpty ? "" : "WHERE " + conditions.joined(separator: " AND ") }
 
     /// A cache key that is equal for the same conditions with the same arguments.
-    var bytes: [[UInt8]] {
+    package var bytes: [[UInt8]] {
         let values = arguments.map { argument in
             switch argument {
             case .text(let value): value
@@ -43,11 +45,11 @@ struct QueryParts {
         return ([whereClause] + values).map { Array($0.utf8) }
     }
 
-    mutating func requireLive(now: String) {
+    package mutating func requireLive(now: String) {
         require("(memories.expires_at IS NULL OR memories.expires_at > ?)", .text(now))
     }
 
-    mutating func requireNamespace(_ namespace: String?, orBelow: Bool, column: String = "memories.namespace") {
+    package mutating func requireNamespace(_ namespace: String?, orBelow: Bool, column: String = "memories.namespace") {
         guard let namespace else { return }
         guard orBelow else { return require("\(column) = ?", .text(namespace)) }
         // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
@@ -57,12 +59,12 @@ struct QueryParts {
     }
 
     /// Uses comparisons, because for `IN` SQLite builds a temporary table each time that the statement runs.
-    mutating func requireNamespace(among names: [String]) {
+    package mutating func requireNamespace(among names: [String]) {
         let comparisons = names.map { _ in "memories.namespace = ?" }.joined(separator: " OR ")
         require(names.isEmpty ? "0" : "(\(comparisons))", with: names.map { .text($0) })
     }
 
-    mutating func requireFields(
+    package mutating func requireFields(
         tier: Tier?, minPriority: Int?, since: String?, until: String?, tag: String?, agentID: String?
     ) {
         if let tier { require("memories.tier = ?", .integer(Int64(tier.rawValue))) }
@@ -73,12 +75,12 @@ struct QueryParts {
         if let agentID { require("memories.agent_id = ?", .text(agentID)) }
     }
 
-    mutating func requireMetadata(_ filter: ValueFilter?) {
+    package mutating func requireMetadata(_ filter: ValueFilter?) {
         if let filter { require("filter_matches(?, memories.metadata)", .filter(filter)) }
     }
 
     /// Requires a tag, in any Unicode normalization form.
-    mutating func requireTag(_ tag: String) {
+    package mutating func requireTag(_ tag: String) {
         let variants = ComposedText.variants(of: tag)
         let placeholders = variants.map { _ in "?" }.joined(separator: ", ")
         conditions.append("EXISTS (SELECT 1 FROM json_each(memories.tags) WHERE json_each.value IN (\(placeholders)))")
@@ -88,7 +90,7 @@ struct QueryParts {
 
 extension Statement {
     /// Binds arguments from `position` on.
-    func bind(_ arguments: [QueryParts.Argument], from position: Int32 = 1) throws(StoreError) {
+    package func bind(_ arguments: [QueryParts.Argument], from position: Int32 = 1) throws(StoreError) {
         var next = position
         for argument in arguments {
             switch argument {

@@ -5,7 +5,7 @@ import CSQLite
 /// It lets SQLite skip the result columns of rows that do not pass. Ranking a match costs ten times as much as skipping
 /// it, and the rank is computed for every result row whether or not it is read. A predicate must not be retained after
 /// its query ends.
-final class RowPredicate {
+package final class RowPredicate {
     private var passes: (Int64) -> Bool = { _ in false }
 
     /// Registers the function with a connection. This object must outlive the connection.
@@ -20,7 +20,7 @@ final class RowPredicate {
     }
 
     /// Makes `row_passes` evaluate `condition` for statements that are stepped within `body`.
-    func with<Result>(
+    package func with<Result>(
         _ condition: @escaping (Int64) -> Bool, _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         let outer = exchange(&passes, with: condition)

@@ -3,7 +3,7 @@ import CSQLite
 /// One prepared SQL statement.
 ///
 /// It wraps a C handle, which must neither outlive its database nor cross threads while in use.
-final class Statement {
+package final class Statement {
     private let handle: OpaquePointer
     private let database: OpaquePointer
     let sql: String
@@ -32,7 +32,7 @@ final class Statement {
 
     // MARK: binding (parameters are numbered from 1)
 
-    func bind(_ position: Int32, _ value: Int64) throws(StoreError) {
+    package func bind(_ position: Int32, _ value: Int64) throws(StoreError) {
         try check(sqlite3_bind_int64(handle, position, value))
     }
 
@@ -40,11 +40,11 @@ final class Statement {
         if let value { try bind(position, value) } else { try bindNull(position) }
     }
 
-    func bind(_ position: Int32, _ value: Double) throws(StoreError) {
+    package func bind(_ position: Int32, _ value: Double) throws(StoreError) {
         try check(sqlite3_bind_double(handle, position, value))
     }
 
-    func bind(_ position: Int32, _ value: String) throws(StoreError) {
+    package func bind(_ position: Int32, _ value: String) throws(StoreError) {
         var value = value
         let code = value.withUTF8 { utf8 -> Int32 in
             let count = Int32(clamping: utf8.count)
@@ -77,7 +77,7 @@ final class Statement {
     }
 
     /// Binds each column of another statement's current row to the parameter at the same position.
-    func bind(rowOf other: Statement) throws(StoreError) {
+    package func bind(rowOf other: Statement) throws(StoreError) {
         for column in 0..<Int32(other.columnCount) {
             try check(sqlite3_bind_value(handle, column + 1, sqlite3_column_value(other.handle, column)))
         }
@@ -87,7 +87,7 @@ final class Statement {
 
     /// Advances to the next result row.
     /// - Returns: whether there is a row to read.
-    func step() throws(StoreError) -> Bool {
+    package func step() throws(StoreError) -> Bool {
         switch sqlite3_step(handle) {
         case SQLITE_ROW: return true
         case SQLITE_DONE: return false
@@ -96,47 +96,47 @@ final class Statement {
     }
 
     /// Runs the statement to completion, ignoring any rows, and resets it.
-    func run() throws(StoreError) {
+    package func run() throws(StoreError) {
         defer { reset() }
         while try step() {}
     }
 
     /// Resets the statement. The result of `sqlite3_reset` is ignored, because it only repeats the error that `step`
     /// has already thrown.
-    func reset() { _ = sqlite3_reset(handle) }
+    package func reset() { _ = sqlite3_reset(handle) }
 
     // MARK: columns (numbered from 0)
 
-    var columnCount: Int { Int(sqlite3_column_count(handle)) }
+    package var columnCount: Int { Int(sqlite3_column_count(handle)) }
 
-    func isNull(_ column: Int32) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
+    package func isNull(_ column: Int32) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
 
-    func int64(_ column: Int32) -> Int64 { sqlite3_column_int64(handle, column) }
+    package func int64(_ column: Int32) -> Int64 { sqlite3_column_int64(handle, column) }
 
-    func double(_ column: Int32) -> Double { sqlite3_column_double(handle, column) }
+    package func double(_ column: Int32) -> Double { sqlite3_column_double(handle, column) }
 
-    func text(_ column: Int32) -> String {
+    package func text(_ column: Int32) -> String {
         guard let start = sqlite3_column_text(handle, column) else { return "" }
         let count = Int(sqlite3_column_bytes(handle, column))
         return String(decoding: UnsafeBufferPointer(start: start, count: count), as: UTF8.self)
     }
 
-    func optionalText(_ column: Int32) -> String? { isNull(column) ? nil : text(column) }
+    package func optionalText(_ column: Int32) -> String? { isNull(column) ? nil : text(column) }
 
     /// Calls `body` with the bytes of a text column. They are valid only until the next `step`.
-    func withBytes<Result>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+    package func withBytes<Result>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         let start = sqlite3_column_text(handle, column)
         let count = start == nil ? 0 : Int(sqlite3_column_bytes(handle, column))
         return body(UnsafeRawBufferPointer(start: start, count: count))
     }
 
-    func blob(_ column: Int32) -> [UInt8] {
+    package func blob(_ column: Int32) -> [UInt8] {
         guard let start = sqlite3_column_blob(handle, column) else { return [] }
         return Array(UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(handle, column))))
     }
 
     /// Returns a column's value in the storage class that it was stored with.
-    func value(_ column: Int32) -> Value {
+    package func value(_ column: Int32) -> Value {
         switch sqlite3_column_type(handle, column) {
         case SQLITE_NULL: .null
         case SQLITE_INTEGER: .integer(int64(column))
@@ -147,7 +147,7 @@ final class Statement {
     }
 
     /// Serializes every column of the current row with its type, so that different rows always produce different bytes.
-    func writeColumns(to writer: inout ByteWriter) {
+    package func writeColumns(to writer: inout ByteWriter) {
         for column in 0..<sqlite3_column_count(handle) {
             let kind = sqlite3_column_type(handle, column)
             writer.byte(UInt8(truncatingIfNeeded: kind))

@@ -34,7 +34,7 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     }
     // These are SQLITE_IOERR_DATA (a page checksum mismatch) and SQLITE_CORRUPT_VTAB. Swift does not import macros that
     // contain arithmetic.
-    static let checksumMismatch = SQLITE_IOERR | 32 << 8
+    package static let checksumMismatch = SQLITE_IOERR | 32 << 8
     private static let virtualTable = SQLITE_CORRUPT | 1 << 8
     /// SQLITE_IOERR_SHMSIZE: the WAL index (the `-shm` file) could not grow.
     private static let sharedMemorySize = SQLITE_IOERR | 19 << 8

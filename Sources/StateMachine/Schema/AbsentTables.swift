@@ -1,7 +1,7 @@
 /// Makes the tables of feature level 2 (`Table.ofBaseline`) read as empty until they exist, so that queries need not
 /// check for them. A new node serves reads, and may apply memory writes, before its log creates those tables.
 extension Database {
-    func hasStandIn(for table: Table) -> Bool {
+    package func hasStandIn(for table: Table) -> Bool {
         !has(.baseline) && Table.ofBaseline.contains { $0.number == table.number }
     }
 

@@ -7,12 +7,12 @@ import CSQLite
 ///
 /// Invariant: a row of `accesses` overrides these two columns of its memory, and is removed whenever the count is written
 /// there or the memory is removed. Queries must therefore read them through `countSQL` and `timeSQL`.
-enum AccessCounts {
+package enum AccessCounts {
     static let definition = """
         CREATE TABLE accesses (key INTEGER PRIMARY KEY, access_count INTEGER NOT NULL, last_accessed_at TEXT NOT NULL)
         """
 
-    static let countSQL = currentValue(of: "access_count")
+    package static let countSQL = currentValue(of: "access_count")
     static let timeSQL = currentValue(of: "last_accessed_at")
 
     private static func currentValue(of column: String) -> String {

@@ -28,5 +28,5 @@ extension ApplyRule {
     /// The history keeps an archived version that a peer's newer row replaces.
     static let historyKeepsReplacedArchive = facts
     /// A Mneme store's change of a standard is ignored if a later one is known. See `StandardTimes.swift`.
-    static let laterStandardWins = facts
+    package static let laterStandardWins = facts
 }

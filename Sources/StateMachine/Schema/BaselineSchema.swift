@@ -2,8 +2,8 @@
 ///
 /// A new store has schema 2, and the entry that raises the cluster to feature level 2 adds the tables of schema 3. That
 /// step is part of the digest, so neither its position in the log nor these definitions may change.
-enum BaselineSchema {
-    static let version = SchemaStep.baseline.rawValue
+package enum BaselineSchema {
+    package static let version = SchemaStep.baseline.rawValue
 
     /// Small columns come first: filters and scores are read without touching the overflow pages of content.
     /// `agent_id` and `scope` are computed when a row is written, from its metadata, for filters.

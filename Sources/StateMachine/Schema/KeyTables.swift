@@ -13,10 +13,10 @@ extension Table {
     static let entryCredentials = Table(
         27, "askers", key: ["entry_index"], ["credential"], move: .stays, export: .omitted, erase: .nothing)
     /// The public keys of agents that sign.
-    static let signers = Table(
+    package static let signers = Table(
         28, "signers", key: ["name"], ["public_key", "revoked"],
         move: .stays, export: .list("signers"), erase: .nothing)
-    static let linkSignatures = Table(
+    package static let linkSignatures = Table(
         29, "link_signatures", key: ["source_id", "target_id", "relation"], ["signer", "signature"],
         move: .carried(with: .live, by: "source_id", order: 7), export: .list("link_signatures"), erase: .nothing)
 

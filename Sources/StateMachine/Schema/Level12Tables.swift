@@ -4,7 +4,7 @@ extension Table {
     static let fleet = Table(
         90, "fleet", key: ["one"], ["changed_index", "body"], move: .stays, export: .omitted, erase: .position)
     /// On the root, the names of the settings that changed last (`FleetSettings.swift`).
-    static let settingChanges = Table(
+    package static let settingChanges = Table(
         91, "setting_changes", key: ["version"], ["kind", "key"], move: .stays, export: .omitted, erase: .nothing)
     /// `body` is an encoded `SubtreeRule`.
     static let subtreeRules = Table(

@@ -1,7 +1,7 @@
 /// The replicated tables of feature level 4, and the statements that create them.
 extension Table {
     /// The expiries that clients set explicitly. A row applies only while its memory has exactly this expiry.
-    static let explicitExpiries = Table(
+    package static let explicitExpiries = Table(
         19, "set_lives", key: ["memory_id"], ["expires_at"],
         move: .carried(with: .live, by: "memory_id", order: 2), export: .list("set_lives"), erase: .nothing)
     /// The agent that set each namespace's policy, if the caller was known.
@@ -9,19 +9,19 @@ extension Table {
         20, "stewards", key: ["namespace"], ["agent_id"],
         move: .carried(with: .standard, by: "namespace", order: 2), export: .list("standards"), erase: .nothing)
     /// Links with an archived endpoint, kept until that endpoint is restored.
-    static let archivedLinks = Table(
+    package static let archivedLinks = Table(
         21, "archived_links", key: ["source_id", "target_id", "relation"],
         ["created_at", "valid_from", "valid_until", "observed_by"],
         move: .carried(with: .live, by: "source_id", order: 5), export: .list("archived_links"), erase: .nothing)
     /// The earlier validity intervals of links that were invalidated and created again. The columns are in the order of
     /// `links`.
-    static let linkHistory = Table(
+    package static let linkHistory = Table(
         22, "link_history", key: ["source_id", "target_id", "relation", "created_at"],
         ["valid_from", "valid_until", "observed_by"],
         move: .carried(with: .live, by: "source_id", order: 6), export: .list("link_history"), erase: .nothing)
     /// The ids of removed memories that are not as long as a UUID, as an import can bring. They must never be taken for
     /// an abbreviation of another id.
-    static let removedIDs = Table(
+    package static let removedIDs = Table(
         23, "former_ids", key: ["id"], [], move: .converted, export: .omitted, erase: .nothing)
 
     static let ofLevel4 = [explicitExpiries, policySetters, archivedLinks, linkHistory, removedIDs]

@@ -12,11 +12,11 @@ extension Table {
         move: .stays, export: .omitted, erase: .nothing)
     /// The namespaces from which a memory with a non-UUID id was removed. In them, that id is never taken for an
     /// abbreviation of another id.
-    static let removedIDNamespaces = Table(
+    package static let removedIDNamespaces = Table(
         46, "former_id_namespaces", key: ["id", "namespace"], [], move: .converted, export: .omitted, erase: .nothing)
     /// The parent that a namespace inherits instructions from, if an administrator of the parent has named it.
     /// A row grants access, so like API keys it is not exported.
-    static let namedParents = Table(
+    package static let namedParents = Table(
         47, "named_parents", key: ["namespace", "parent"], [],
         move: .carried(with: .standard, by: "namespace", order: 3), export: .omitted, erase: .nothing)
 

@@ -4,19 +4,19 @@ import JSON
 /// A decoded row of the `memories` table.
 ///
 /// This type defines the column order of queries. Converting a row must never silently drop or repair a field.
-struct MemoryRow {
-    var row: Int64
-    var memory: Memory
+package struct MemoryRow {
+    package var row: Int64
+    package var memory: Memory
     /// The tags as JSON text, exactly as they are stored and indexed for full-text search.
     var tagsText: String
 
-    static let columns = """
+    package static let columns = """
         row, id, tier, priority, confidence, \(AccessCounts.countSQL), version, created_at, updated_at, \
         \(AccessCounts.timeSQL), expires_at, source, namespace, title, tags, metadata, content
         """
 
     /// Reads the current row of a statement that selected `columns`.
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         row = statement.int64(0)
         tagsText = statement.text(14)
         memory = Memory(
@@ -32,13 +32,13 @@ struct MemoryRow {
 }
 
 /// Converts between a list of tags and the JSON array text that is stored and indexed.
-enum TagsText {
+package enum TagsText {
     static func encode(_ tags: [String]) -> String {
         tags.isEmpty ? "[]" : JSONValue.array(tags.map { .string($0) }).text
     }
 
     /// Returns no tags for malformed text, which this module never writes.
-    static func decode(_ text: String) -> [String] {
+    package static func decode(_ text: String) -> [String] {
         if text.utf8.count <= 2 { return [] }
         do {
             return try JSONValue.parse(text).arrayValue?.compactMap { $0.stringValue } ?? []
@@ -62,13 +62,13 @@ extension MetadataFields {
 
 extension String {
     /// Calls `body` with the UTF-8 bytes.
-    func withRawBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+    package func withRawBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         var text = self
         return text.withUTF8 { body(UnsafeRawBufferPointer($0)) }
     }
 
     /// Compares UTF-8 bytes, as SQLite does. Swift's `==` also treats canonically equivalent strings as equal.
-    func hasSameBytes(as other: String) -> Bool {
+    package func hasSameBytes(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
         var (own, other) = (self, other)
         return own.withUTF8 { own in

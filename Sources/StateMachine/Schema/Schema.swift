@@ -2,7 +2,7 @@
 ///
 /// The schema must not use triggers, because they make FTS5 flush its pending terms for every row
 /// (docs/internals/decisions/002-sqlite-c-api.md).
-enum Schema {
+package enum Schema {
     /// The lowest supported version. The version is stored in `meta`, and a database outside `versionMin...version` is
     /// refused. A new store starts at this version and is migrated by the log (`SchemaStep`).
     static let versionMin = SchemaStep.initial.rawValue
@@ -10,18 +10,18 @@ enum Schema {
     /// in the format of feature level 3 (`RowMigration.swift`).
     static let wordsVersion: Int64 = 5
     /// The highest supported version: that of the last step, with the word index.
-    static let version = (SchemaStep.allCases.last ?? .initial).rawValue + 1
+    package static let version = (SchemaStep.allCases.last ?? .initial).rawValue + 1
     /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
     /// more per commit.
-    static let pageBytes = 4096
+    package static let pageBytes = 4096
 
     /// Sets FTS5 to merge 8 segments at a time instead of 4. This saves a tenth of the work of small commits, and still
     /// avoids the pauses of merging only at the limit of 16.
-    static func mergingSQL(_ index: String) -> String {
+    package static func mergingSQL(_ index: String) -> String {
         "INSERT INTO \(index) (\(index), rank) VALUES ('automerge', 8)"
     }
 
-    static func create(in database: Database, options: ApplyOptions) throws(StoreError) {
+    package static func create(in database: Database, options: ApplyOptions) throws(StoreError) {
         try database.execute("PRAGMA page_size = \(pageBytes)")
         try database.execute("PRAGMA journal_mode = WAL")
         try database.execute("BEGIN IMMEDIATE")
@@ -40,7 +40,7 @@ enum Schema {
 
     /// Refuses a file that is not a Mneme store, has an unsupported schema version, or was created with different
     /// limits.
-    static func verify(_ database: Database, options: ApplyOptions) throws(StoreError) {
+    package static func verify(_ database: Database, options: ApplyOptions) throws(StoreError) {
         func refuse(_ message: String) -> StoreError { StoreError(doing: "open \(database.path)", message: message) }
         guard try database.integer("SELECT count(*) FROM sqlite_master WHERE name = 'meta'") == 1 else {
             throw refuse("not a Mneme store (the meta table is missing)")
@@ -73,16 +73,16 @@ enum Schema {
 }
 
 /// The replicated counters, as kept in the one row of `meta`.
-struct Meta: Hashable {
-    var applied: AppliedState
+package struct Meta: Hashable {
+    package var applied: AppliedState
     /// Row number of the next new memory; never reused, so equal logs give equal row numbers.
-    var nextRow: Int64
+    package var nextRow: Int64
     /// The schema version, which determines the tables that exist. Only a migration raises it.
-    var schemaVersion: Int64
+    package var schemaVersion: Int64
 
     static let columns = "applied_index, applied_term, log_time, digest, next_row, schema_version"
 
-    static func read(_ database: Database) throws(StoreError) -> Meta {
+    package static func read(_ database: Database) throws(StoreError) -> Meta {
         let statement = try database.statement("SELECT \(columns) FROM meta")
         defer { statement.reset() }
         guard try statement.step() else {
@@ -97,7 +97,7 @@ struct Meta: Hashable {
     }
 
     /// Whether the full-text index is the word index. From `wordsVersion` on, the odd versions have it.
-    var hasWordIndex: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
+    package var hasWordIndex: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
 
     private static func readConfiguration(_ database: Database) throws(StoreError) -> StoredConfiguration? {
         let statement = try database.statement("SELECT entry_index, bytes FROM configuration")

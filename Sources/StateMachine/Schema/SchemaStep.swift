@@ -3,7 +3,7 @@
 ///
 /// Migration, `Meta.featureLevel`, table digests and moves all read this list. Released versions, statements and their
 /// order must never change, because a replayed log must reach the same digests.
-enum SchemaStep: Int64, CaseIterable {
+package enum SchemaStep: Int64, CaseIterable {
     case initial = 2
     case baseline = 3
     case changeStream = 4
@@ -40,16 +40,16 @@ enum SchemaStep: Int64, CaseIterable {
 
 extension Meta {
     /// Whether the apply rules of a feature level are in force. Earlier log entries must still replay to the same rows.
-    func has(_ step: SchemaStep) -> Bool { schemaVersion >= step.rawValue }
+    package func has(_ step: SchemaStep) -> Bool { schemaVersion >= step.rawValue }
 
     /// The highest feature level whose commands can be applied with this schema.
-    var featureLevel: UInt16 { (SchemaStep.allCases.last(where: has) ?? .initial).definition.level }
+    package var featureLevel: UInt16 { (SchemaStep.allCases.last(where: has) ?? .initial).definition.level }
 }
 
 extension Database {
     /// Whether the tables of a feature level exist.
-    func has(_ step: SchemaStep) -> Bool { schemaVersion >= step.rawValue }
+    package func has(_ step: SchemaStep) -> Bool { schemaVersion >= step.rawValue }
 
     /// The replicated tables that exist.
-    var tables: [Table] { SchemaStep.allCases.filter(has).flatMap(\.definition.tables) }
+    package var tables: [Table] { SchemaStep.allCases.filter(has).flatMap(\.definition.tables) }
 }

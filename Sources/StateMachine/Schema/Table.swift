@@ -2,20 +2,20 @@
 /// This file lists the tables up to feature level 2.
 ///
 /// Rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those update the digest.
-struct Table: Sendable {
+package struct Table: Sendable {
     /// Identifies the table in the digest. Numbers are never reused.
     let number: UInt8
-    let name: String
+    package let name: String
     /// All columns, with the key columns first.
-    let columns: [String]
-    let keyCount: Int
+    package let columns: [String]
+    package let keyCount: Int
     let move: MoveRule
     let export: ExportRule
     let erase: ErasureRule
     let insertSQL: String
     let updateSQL: String
     let removeSQL: String
-    let existsSQL: String
+    package let existsSQL: String
 
     init(
         _ number: UInt8, _ name: String, key: [String], _ others: [String], move: MoveRule, export: ExportRule,
@@ -51,11 +51,11 @@ struct Table: Sendable {
     ]
     static let sessions = Table(99, "sessions", key: ["number"], [], move: .converted, export: .omitted, erase: .text)
 
-    static let links = Table(
+    package static let links = Table(
         1, "links", key: ["source_id", "target_id", "relation"],
         ["created_at", "valid_from", "valid_until", "observed_by"],
         move: .carried(with: .live, by: "source_id", order: 4), export: .list("links"), erase: .nothing)
-    static let archive = Table(
+    package static let archive = Table(
         2, "archive", key: ["id"],
         [
             "tier", "priority", "confidence", "access_count", "created_at", "updated_at", "last_accessed_at",
@@ -63,20 +63,20 @@ struct Table: Sendable {
             "archive_reason",
         ],
         move: .carried(with: .live, by: "id", order: 1), export: .list("archived"), erase: .text)
-    static let standards = Table(
+    package static let standards = Table(
         3, "standards", key: ["namespace"], ["standard_id", "parent_namespace", "updated_at"],
         move: .carried(with: .standard, by: "namespace", order: 1), export: .list("standards"), erase: .nothing)
-    static let aliases = Table(
+    package static let aliases = Table(
         4, "aliases", key: ["entity_id", "alias"], ["created_at"],
         move: .carried(with: .live, by: "entity_id", order: 3), export: .list("aliases"), erase: .text)
-    static let pending = Table(
+    package static let pending = Table(
         5, "pending", key: ["number"],
         [
             "id", "action", "memory_id", "namespace", "payload", "command", "requested_by", "requested_at", "status",
             "decided_by", "decided_at", "approvals",
         ],
         move: .carried(with: .request, by: "id", order: 1), export: .list("pending"), erase: .text)
-    static let subscriptions = Table(
+    package static let subscriptions = Table(
         6, "subscriptions", key: ["number"],
         [
             "id", "url", "events", "secret_hash", "namespace_filter", "agent_filter", "created_by", "created_at",
@@ -88,29 +88,29 @@ struct Table: Sendable {
         ["subscription_id", "event", "memory_id", "namespace", "agent_id", "created_at"],
         move: .stays, export: .omitted, erase: .nothing)
 
-    static let vectors = Table(
+    package static let vectors = Table(
         8, "vectors", key: ["row"], ["model", "changed_index", "vector"],
         move: .converted, export: .omitted, erase: .vectors)
 
     static let ofBaseline = [links, archive, standards, aliases, pending, subscriptions, deliveries, vectors]
 
     /// The key columns as a comma-separated list, for ORDER BY.
-    var key: String { columns.prefix(keyCount).joined(separator: ", ") }
+    package var key: String { columns.prefix(keyCount).joined(separator: ", ") }
 
     /// Every replicated table of this build.
-    static let all = SchemaStep.allCases.flatMap(\.definition.tables)
+    package static let all = SchemaStep.allCases.flatMap(\.definition.tables)
 }
 
 /// A column value to bind to a statement.
-enum Value: Hashable, Sendable {
+package enum Value: Hashable, Sendable {
     case null
     case integer(Int64)
     case double(Double)
     case text(String)
     case blob([UInt8])
 
-    static func optional(_ text: String?) -> Value { text.map { .text($0) } ?? .null }
-    static func count(_ number: Int) -> Value { .integer(Int64(number)) }
+    package static func optional(_ text: String?) -> Value { text.map { .text($0) } ?? .null }
+    package static func count(_ number: Int) -> Value { .integer(Int64(number)) }
 
     /// Compares values byte by byte. `==` would treat canonically equivalent Unicode strings as equal.
     static func haveSameBytes(_ values: [Value], _ others: [Value]) -> Bool {
@@ -124,7 +124,7 @@ enum Value: Hashable, Sendable {
 }
 
 extension Statement {
-    func bind(_ position: Int32, _ value: Value) throws(StoreError) {
+    package func bind(_ position: Int32, _ value: Value) throws(StoreError) {
         switch value {
         case .null: try bind(position, String?.none)
         case .integer(let number): try bind(position, number)
@@ -134,7 +134,7 @@ extension Statement {
         }
     }
 
-    func bind(_ values: [Value]) throws(StoreError) {
+    package func bind(_ values: [Value]) throws(StoreError) {
         var position: Int32 = 1
         for value in values {
             try bind(position, value)

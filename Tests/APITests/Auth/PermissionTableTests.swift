@@ -6,6 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import MCP
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Calls every route, tool and stream in the table of docs/reference/permissions.md with every kind of key.

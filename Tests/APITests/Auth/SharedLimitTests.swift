@@ -8,6 +8,7 @@ import Testing
 @testable import HTTPServer
 @testable import Server
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 @testable import Webhooks
 

@@ -5,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A token of an identity provider has the grants of the rules that its claims match.

@@ -5,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A signed token has what both it and its issuer's key allow, for as long as both last.

@@ -5,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Tokens, subtree rules, residency and registration across shards.

@@ -5,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Founding a fleet, spreading the settings, and adding, replacing and removing shards.

@@ -6,6 +6,7 @@ import Testing
 @testable import API
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Three uneven shards rank as one store with the same memories does.

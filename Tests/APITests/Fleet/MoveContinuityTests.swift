@@ -4,6 +4,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 @testable import Webhooks
 

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// An erasure reaches the shard that has the text, and waits for the copies that a move has left on another.

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A fleet of three shards for tests of moves. Requests go to `s3`, and JSON is written with single quotes.

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Writes whose rows move to another shard between routing and apply.

@@ -5,6 +5,7 @@ import Testing
 @testable import API
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A shard is lost during a move, and replaced by a backup from before it.

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Retries of acknowledged writes whose stored outcome moves while the shards are looking for it.

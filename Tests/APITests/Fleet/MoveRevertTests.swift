@@ -4,6 +4,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Reverts of a memory in `red` that was linked with one in `blue`, when a move separates the two.

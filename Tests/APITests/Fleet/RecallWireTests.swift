@@ -3,6 +3,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 
 /// An option of a recall that is missing from `RecallQuery.CodingKeys` compiles, but has no effect on other shards.
 struct RecallWireTests {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A fleet answers as one store does when a move has separated a memory from what refers to it.

@@ -5,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Restored copies beside running clusters, former clusters that return, and shards that missed the root's restore.

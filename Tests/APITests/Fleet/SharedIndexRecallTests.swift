@@ -5,6 +5,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A recall over five shards, of which a scripted index may choose one.

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Patterns, ids and requests without a namespace cover every shard that they concern, or are refused.

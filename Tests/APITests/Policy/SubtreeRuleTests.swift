@@ -3,6 +3,7 @@ import Testing
 
 @testable import HTTPServer
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// Subtree rules on one cluster. `FleetGovernanceTests` has those that need shards or regions.

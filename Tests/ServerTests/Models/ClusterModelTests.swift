@@ -3,7 +3,7 @@ import ClusterTools
 import Dispatch
 import JSON
 import Logging
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

@@ -10,6 +10,7 @@ import Testing
 @testable import Operations
 @testable import Server
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// An embedder with one axis for each of three words. Text without those words maps to a fourth axis.

@@ -1,7 +1,7 @@
 import Client
 import JSON
 import Randomness
-import StateMachine
+import Store
 import Synchronization
 import Testing
 

@@ -10,6 +10,7 @@ import Testing
 @testable import Operations
 @testable import Server
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// A reranker whose logit for a text is the number in that text.

@@ -2,6 +2,7 @@ import Testing
 
 @testable import Operations
 @testable import StateMachine
+@testable import Store
 @testable import TestSupport
 
 /// An embedder that returns the same vector for every text.

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// The levels at which rules for policies, approvals and quotas begin.
 @Suite struct PolicyRuleLevelTests {

@@ -1,6 +1,11 @@
 import Foundation
 import StateMachine
 
+// The recorder also compiles this file with releases that have no such module.
+#if canImport(Store)
+import Store
+#endif
+
 /// A log, and the digests that a build computed for it.
 ///
 /// `jepsen-like/ReleasedRules/record` also compiles this file with each release, so it uses only what all of them have.

@@ -1,5 +1,5 @@
 import Foundation
-import StateMachine
+import Store
 import Testing
 
 /// This build must apply a log exactly as the release that wrote it did, or a node would diverge during an upgrade.

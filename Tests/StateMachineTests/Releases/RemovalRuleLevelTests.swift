@@ -1,6 +1,7 @@
 import Testing
 
 @testable import StateMachine
+@testable import Store
 
 /// The levels at which rules for the archive, the history and erasure begin.
 @Suite struct RemovalRuleLevelTests {

@@ -1,7 +1,7 @@
 import Raft
 import RaftAdapter
 import Simulator
-import StateMachine
+import Store
 
 /// Runs one seed of the storage test: a cluster of complete nodes on the real SQLite store.
 ///

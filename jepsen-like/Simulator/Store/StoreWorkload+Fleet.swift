@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// Generates the commands that make the store the root of a fleet, and move its subtrees away and back.
 ///

@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// Generates lease commands, and guards other commands with the leases that they may have acquired.
 extension StoreWorkload {

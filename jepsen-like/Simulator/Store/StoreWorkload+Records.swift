@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// Generates commands on a few records, with conditions that hold and fail and with times to live that end.
 extension StoreWorkload {

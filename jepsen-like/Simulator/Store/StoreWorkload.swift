@@ -1,5 +1,5 @@
 import Raft
-import StateMachine
+import Store
 
 /// Generates random commands for the real store from a seed.
 ///

@@ -1,6 +1,6 @@
 import ArgumentParser
 import MeshSimulator
-import StateMachine
+import Store
 
 /// `mneme-sim mesh`: federated stores on virtual time, one seed per run.
 struct MeshCommand: AsyncParsableCommand {

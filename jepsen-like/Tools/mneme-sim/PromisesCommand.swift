@@ -1,5 +1,5 @@
 import ArgumentParser
-import StateMachine
+import Store
 import StoreSimulation
 
 /// Checks the store's user-facing guarantees while clocks are wrong.

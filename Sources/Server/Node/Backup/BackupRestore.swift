@@ -4,7 +4,7 @@ import Posix
 import Raft
 import RaftAdapter
 import RaftTCP
-import StateMachine
+import Store
 
 /// Creates the data directory of one initial member of a new cluster from a file written by `mneme backup`.
 ///

@@ -1,5 +1,5 @@
 import Foundation
-import StateMachine
+import Store
 
 /// Copies the contents of a directory tree. Ownership is not preserved, and symbolic links are followed.
 ///

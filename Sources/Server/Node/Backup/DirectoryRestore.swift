@@ -2,7 +2,7 @@ import Foundation
 import Raft
 import RaftAdapter
 import RaftTCP
-import StateMachine
+import Store
 import TextFormats
 
 /// Creates a new single-node cluster from any node's data directory, or from a copy of one.

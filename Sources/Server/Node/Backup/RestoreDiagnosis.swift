@@ -1,6 +1,6 @@
 import Foundation
 import Raft
-import StateMachine
+import Store
 
 /// Error messages for a copy of a data directory that cannot be restored.
 ///

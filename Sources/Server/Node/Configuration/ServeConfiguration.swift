@@ -3,7 +3,7 @@ import HTTPServer
 import Operations
 import Raft
 import RaftTCP
-import StateMachine
+import Store
 import TextFormats
 
 /// The validated settings of `mneme serve`.

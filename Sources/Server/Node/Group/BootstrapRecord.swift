@@ -1,6 +1,6 @@
 import Raft
 import RaftTCP
-import StateMachine
+import Store
 
 /// Records how a node entered its cluster: as an initial member, or by joining later.
 ///

@@ -1,6 +1,6 @@
 import Raft
 import Service
-import StateMachine
+import Store
 
 /// The node's readiness, status and metrics. None of them needs a leader.
 extension ReplicatedMemoryService {

@@ -4,7 +4,7 @@ import RaftAdapter
 import RaftTCP
 import Retry
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// The `MemoryService` of a running node. It is the only place where client commands become Raft proposals.

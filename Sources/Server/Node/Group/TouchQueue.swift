@@ -3,7 +3,7 @@ import Logging
 import Raft
 import Retry
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// Batches the access-count updates (touches) of recalls into one command per caller.

@@ -3,7 +3,7 @@ import Operations
 import Raft
 import Retry
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// Runs clock comparisons: each node requests them, every voter reports its time, and the state machine computes the

@@ -2,7 +2,7 @@ import Logging
 import Raft
 import Retry
 import Service
-import StateMachine
+import Store
 
 /// Garbage-collects expired memories and records, purges old archived ones, and trims the history.
 ///

@@ -1,6 +1,6 @@
 import Raft
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// Tracks recent elections and the state digest in the leader's heartbeats, for the node's status.

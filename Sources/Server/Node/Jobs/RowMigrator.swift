@@ -2,7 +2,7 @@ import Logging
 import Raft
 import Retry
 import Service
-import StateMachine
+import Store
 
 /// Migrates all stored rows to the format of feature level 3. The leader proposes one batch of rows (a step) at a time,
 /// as ordinary writes.

@@ -3,7 +3,7 @@ import Logging
 import Raft
 import Retry
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// Removes erased text from this node's files, and reports its progress through the log.

@@ -1,6 +1,6 @@
 import Raft
 import Service
-import StateMachine
+import Store
 
 /// The node's counters and gauges in Prometheus text format 0.0.4.
 enum ClusterMetrics {

@@ -1,7 +1,7 @@
 import API
 import Foundation
 import Service
-import StateMachine
+import Store
 import Version
 
 /// The metrics that the alert rules use: leadership, members, clock, disk latency, retention and the process itself.

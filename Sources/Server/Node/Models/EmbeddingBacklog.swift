@@ -5,7 +5,7 @@ import NIOPosix
 import Operations
 import Raft
 import Service
-import StateMachine
+import Store
 
 /// Embeds memories and the texts of records in the background after their writes were acknowledged, and completes
 /// changes of the embedding model.

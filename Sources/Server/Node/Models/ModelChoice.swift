@@ -2,7 +2,7 @@ import Embedding
 import Foundation
 import Logging
 import Operations
-import StateMachine
+import Store
 
 /// Lets a `TextEmbedder` serve as the node's embedding model.
 extension TextEmbedder: TextEmbedding {

@@ -3,7 +3,7 @@ import Logging
 import Operations
 import Raft
 import Service
-import StateMachine
+import Store
 
 /// Keeps a running node on the cluster's embedding model, and reports to the cluster which models the node has.
 ///

@@ -3,7 +3,7 @@ import Logging
 import Operations
 import Retry
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// The models that a node can load while it runs.

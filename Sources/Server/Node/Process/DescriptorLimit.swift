@@ -1,5 +1,5 @@
 import Foundation
-import StateMachine
+import Store
 
 /// Divides the process's file descriptors between clients and the node itself.
 ///

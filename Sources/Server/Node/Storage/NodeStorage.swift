@@ -4,7 +4,7 @@ import Logging
 import Raft
 import RaftAdapter
 import Service
-import StateMachine
+import Store
 
 /// Measures a data directory's disk usage: at start-up to set its budget, and later for the status and the metrics.
 struct NodeStorage: Sendable {

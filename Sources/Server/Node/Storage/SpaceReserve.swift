@@ -1,6 +1,6 @@
 import Raft
 import Service
-import StateMachine
+import Store
 import Synchronization
 
 /// Refuses writes that add data while the disk still has room for the commands that remove data.

@@ -1,5 +1,5 @@
 import JSON
-import StateMachine
+import Store
 
 /// Validation of links, agents, subscriptions, consolidations and imported rows.
 ///

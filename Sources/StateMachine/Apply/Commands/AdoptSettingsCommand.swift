@@ -29,13 +29,13 @@ public struct AdoptSettingsCommand: CommandDefinition {
         return kinds.reduce(Self.featureLevel) { max($0, $1.featureLevel) }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         page.write(to: &writer)
         writer.optional(adoptedPages) { $0.varint($1) }
         writer.byte(isRestored ? 1 : 0)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         page = try SettingsPage(from: &reader)
         adoptedPages = try reader.bool("pages") ? try reader.varint("pages") : nil
         isRestored = try reader.bool("restored")

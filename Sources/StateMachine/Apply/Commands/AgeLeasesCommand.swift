@@ -18,10 +18,10 @@ public struct AgeLeasesCommand: CommandDefinition {
             self.ageMilliseconds = ageMilliseconds
         }
 
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             for value in [number, version, ageMilliseconds] { writer.varint(value) }
         }
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             number = try reader.varint("claim")
             version = try reader.varint("version")
             ageMilliseconds = try reader.varint("age")
@@ -31,8 +31,8 @@ public struct AgeLeasesCommand: CommandDefinition {
     public var reports: [Report]
     public init(reports: [Report]) { self.reports = reports }
 
-    func write(to writer: inout ByteWriter) { writer.bodies(reports) }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package func write(to writer: inout ByteWriter) { writer.bodies(reports) }
+    package init(from reader: inout ByteReader) throws(CodecError) {
         reports = try reader.bodies("reports", countMax: CommandLimits.idsMax, as: Report.self)
     }
 

@@ -21,14 +21,14 @@ public struct AgentCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(agentID)
         writer.text(agentType)
         writer.texts(capabilities)
         writer.text(id)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         agentID = try reader.text("agent_id")
         agentType = try reader.text("agent_type")
         capabilities = try reader.texts(
@@ -58,8 +58,8 @@ extension ApplyContext {
     }
 }
 
-enum AgentRow {
-    static let namespace = "_agents"
+package enum AgentRow {
+    package static let namespace = "_agents"
     static let tag = "agent-registration"
-    static func title(_ agent: String) -> String { "agent:\(agent)" }
+    package static func title(_ agent: String) -> String { "agent:\(agent)" }
 }

@@ -12,12 +12,12 @@ public struct ArchiveCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.texts(ids)
         writer.text(reason)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         ids = try reader.ids("ids")
         reason = try reader.text("reason")
         at = try reader.text("at")

@@ -41,12 +41,12 @@ public struct CapacityCommand: CommandDefinition, Codable {
             ?? retention.validationError
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         for limit in limits { writer.optional(limit.value) { $0.signed($1) } }
         retention.write(to: &writer)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         func next() throws(CodecError) -> Int64? { try reader.bool("limit") ? try reader.signed("limit") : nil }
         outcomes = try next()
         outcomeBytes = try next()

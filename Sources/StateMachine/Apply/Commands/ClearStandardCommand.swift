@@ -7,8 +7,8 @@ public struct ClearStandardCommand: CommandDefinition {
     public var namespace: String
     public init(namespace: String) { self.namespace = namespace }
 
-    func write(to writer: inout ByteWriter) { writer.text(namespace) }
-    init(from reader: inout ByteReader) throws(CodecError) { namespace = try reader.text("namespace") }
+    package func write(to writer: inout ByteWriter) { writer.text(namespace) }
+    package init(from reader: inout ByteReader) throws(CodecError) { namespace = try reader.text("namespace") }
 
     mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
         namespace = try context.storedSpelling(namespace)

@@ -16,12 +16,12 @@ public struct CollectCommand: CommandDefinition {
         self.countMax = countMax
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(at)
         writer.byte(archives ? 1 : 0)
         writer.varint(UInt64(max(0, countMax)))
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         at = try reader.text("at")
         archives = try reader.bool("archives")
         let count = try reader.varint("count limit")

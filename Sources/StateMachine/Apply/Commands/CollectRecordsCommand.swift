@@ -8,8 +8,10 @@ public struct CollectRecordsCommand: CommandDefinition {
     public var includesExpired: Bool
     public init(includesExpired: Bool) { self.includesExpired = includesExpired }
 
-    func write(to writer: inout ByteWriter) { writer.byte(includesExpired ? 1 : 0) }
-    init(from reader: inout ByteReader) throws(CodecError) { includesExpired = try reader.bool("includes expired") }
+    package func write(to writer: inout ByteWriter) { writer.byte(includesExpired ? 1 : 0) }
+    package init(from reader: inout ByteReader) throws(CodecError) {
+        includesExpired = try reader.bool("includes expired")
+    }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         func remaining() throws(StoreError) -> Int64 {

@@ -32,7 +32,7 @@ public struct ConsolidateCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.texts(ids)
         writer.text(id)
         writer.text(title)
@@ -43,7 +43,7 @@ public struct ConsolidateCommand: CommandDefinition {
         writer.text(agentID)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         ids = try reader.ids("ids")
         id = try reader.text("id")
         title = try reader.text("title")

@@ -21,13 +21,13 @@ public struct CorrectCommand: CommandDefinition {
         self.caller = caller
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         store.write(to: &writer)
         writer.text(caller)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         store = try StoreCommand(from: &reader)
         caller = try reader.text("caller")

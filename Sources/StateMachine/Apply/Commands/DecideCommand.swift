@@ -18,14 +18,14 @@ public struct DecideCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(pendingID)
         writer.byte(isApproval ? 1 : 0)
         writer.text(caller)
         writer.text(freshID)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         pendingID = try reader.text("pending id")
         isApproval = try reader.bool("approval")
         caller = try reader.text("caller")

@@ -11,11 +11,11 @@ public struct DeleteCommand: CommandDefinition {
         self.expectedVersion = expectedVersion
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.optional(expectedVersion) { $0.varint($1) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         expectedVersion = try reader.expectedVersion()
     }

@@ -12,9 +12,9 @@ public enum DetachCommand: UInt8, CommandDefinition {
     /// subscriptions, whose receivers belong to the live fleet.
     case rehearsal = 2
 
-    func write(to writer: inout ByteWriter) { writer.byte(rawValue) }
+    package func write(to writer: inout ByteWriter) { writer.byte(rawValue) }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         guard let kind = Self(rawValue: try reader.byte("kind")) else { throw reader.failure("kind: unknown") }
         self = kind
     }

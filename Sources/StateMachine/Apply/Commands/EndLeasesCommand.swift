@@ -7,8 +7,8 @@ public struct EndLeasesCommand: CommandDefinition {
 
     public init() {}
 
-    func write(to writer: inout ByteWriter) {}
-    init(from reader: inout ByteReader) throws(CodecError) {}
+    package func write(to writer: inout ByteWriter) {}
+    package init(from reader: inout ByteReader) throws(CodecError) {}
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         let claims = try context.database.leaseClaims("ORDER BY number")

@@ -9,8 +9,8 @@ public struct EnterFleetCommand: CommandDefinition {
     public var state: FleetState
     public init(_ state: FleetState) { self.state = state }
 
-    func write(to writer: inout ByteWriter) { state.write(to: &writer) }
-    init(from reader: inout ByteReader) throws(CodecError) { state = try FleetState(from: &reader) }
+    package func write(to writer: inout ByteWriter) { state.write(to: &writer) }
+    package init(from reader: inout ByteReader) throws(CodecError) { state = try FleetState(from: &reader) }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         guard context.mayManageKeys else { return .refused(.notAdmitted, detail: "") }
@@ -33,7 +33,7 @@ extension Database {
         ("registers", "registers"),
     ]
 
-    func obstacle(
+    package func obstacle(
         toEntering id: UInt64?, asRoot isRoot: Bool, _ present: FleetState?
     ) throws(StoreError) -> String? {
         if let present, present.ownShard != nil {

@@ -22,7 +22,7 @@ public struct EntityCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.text(name)
         writer.text(namespace)
@@ -30,7 +30,7 @@ public struct EntityCommand: CommandDefinition {
         writer.text(metadata)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         name = try reader.text("canonical_name")
         namespace = try reader.text("namespace")

@@ -11,8 +11,8 @@ public struct EraseCommand: CommandDefinition {
     public var id: String
     public init(id: String) { self.id = id }
 
-    func write(to writer: inout ByteWriter) { writer.text(id) }
-    init(from reader: inout ByteReader) throws(CodecError) { id = try reader.text("id") }
+    package func write(to writer: inout ByteWriter) { writer.text(id) }
+    package init(from reader: inout ByteReader) throws(CodecError) { id = try reader.text("id") }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.erase(id) }
 }

@@ -30,12 +30,12 @@ public struct EraseRecordsCommand: CommandDefinition {
         return [.text(root), root.isEmpty ? .blob([]) : .text(root + "0")]
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         selection.write(to: &writer)
         writer.byte((cursor == nil ? 0 : 1) | (includesLabels ? 2 : 0))
         cursor?.write(to: &writer)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         selection = try RecordSelection(from: &reader)
         let flags = try reader.byte("flags")
         guard flags < 4 else { throw reader.failure("flags: \(flags) is unknown") }

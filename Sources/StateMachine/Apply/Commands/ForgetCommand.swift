@@ -20,14 +20,14 @@ public struct ForgetCommand: CommandDefinition {
 
     var hasCondition: Bool { namespace != nil || tier != nil || pattern != nil }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.optionalText(namespace)
         writer.optionalTier(tier)
         writer.optionalText(pattern)
         writer.byte(archives ? 1 : 0)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         namespace = try reader.optionalText("namespace")
         tier = try reader.optionalTier("tier")
         pattern = try reader.optionalText("pattern")

@@ -17,11 +17,11 @@ public struct FullImportCommand: CommandDefinition {
         return extras.requests.reduce(Self.featureLevel) { max($0, $1.pending.request.requiredLevel) }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         merge.write(to: &writer)
         extras.write(to: &writer)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         merge = try MergeRowsCommand(from: &reader)
         extras = try ExportExtras(from: &reader)
     }

@@ -24,7 +24,7 @@ public struct GovernedCommand: CommandDefinition {
         }
 
         /// The version that the memory must have, if the request named one.
-        var expectedVersion: UInt64? {
+        package var expectedVersion: UInt64? {
             switch self {
             case .delete(let command): command.expectedVersion
             case .update(let command): command.expectedVersion
@@ -47,7 +47,7 @@ public struct GovernedCommand: CommandDefinition {
 
     var requiredLevel: UInt16 { action.kind == .update ? FeatureLevel.history : Self.featureLevel }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(action.kind.rawValue)
         switch action {
         case .store(let command): command.write(to: &writer)
@@ -59,7 +59,7 @@ public struct GovernedCommand: CommandDefinition {
         writer.text(pendingID)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let raw = try reader.byte("action")
         guard let kind = ActionKind(rawValue: raw) else { throw reader.failure("action: \(raw) is unknown") }
         switch kind {
@@ -121,7 +121,7 @@ extension ApplyContext {
     /// Evaluates an action of the current caller.
     /// - Returns: the decision, the namespace in which the action would wait, and the memory that it names. The result
     ///   is nil if the caller cannot see that memory.
-    func evaluate(
+    package func evaluate(
         _ action: GovernedCommand.Action
     ) throws(StoreError) -> (decision: PolicyDecision, namespace: String, target: Memory?)? {
         try with(\.auth.isUndoing, isReverting) { () throws(StoreError) in try evaluatePolicies(for: action) }

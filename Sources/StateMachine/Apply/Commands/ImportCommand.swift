@@ -23,7 +23,7 @@ public struct ImportCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(memories)
         writer.bodies(links)
         writer.bodies(aliases)
@@ -31,7 +31,7 @@ public struct ImportCommand: CommandDefinition {
         writer.bodies(standards)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         memories = try reader.bodies("memories", countMax: CommandLimits.batchMax, as: ImportedMemory.self)
         links = try reader.bodies("links", countMax: CommandLimits.idsMax, as: ImportedLink.self)
         aliases = try reader.bodies("aliases", countMax: CommandLimits.idsMax, as: ImportedAlias.self)

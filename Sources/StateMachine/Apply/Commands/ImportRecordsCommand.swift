@@ -13,11 +13,11 @@ public struct ImportRecordsCommand: CommandDefinition {
     var requiredLevel: UInt16 { hasVectors ? FeatureLevel.externalVectors : Self.featureLevel }
     private var hasVectors: Bool { records.contains { $0.vectors != nil } }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(records)
         writer.byte(rule.rawValue)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         records = try reader.bodies("records", countMax: RecordLimits.countMax, as: StoredRecord.self)
         let raw = try reader.byte("conflict rule")
         guard let rule = ConflictRule(rawValue: raw) else { throw reader.failure("conflict rule: \(raw) is unknown") }

@@ -10,11 +10,11 @@ public struct InvalidateCommand: CommandDefinition {
         self.validUntil = validUntil
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         key.write(to: &writer)
         writer.text(validUntil)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         key = try LinkKey(from: &reader)
         validUntil = try reader.text("valid_until")
     }

@@ -24,7 +24,7 @@ public enum KeyCommand: CommandDefinition {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .create(let key, let isGradual):
             writer.byte(1)
@@ -44,7 +44,7 @@ public enum KeyCommand: CommandDefinition {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("key action") {
         case 1: self = .create(try AccessKey(from: &reader), isGradual: try reader.bool("gradual"))
         case 2:

@@ -25,7 +25,7 @@ public struct LeaseCommand: CommandDefinition {
         self.action = action
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(name)
         switch action {
         case .acquire(let ttlSeconds, let ticket, let waits):
@@ -46,7 +46,7 @@ public struct LeaseCommand: CommandDefinition {
             writer.varint(token)
         }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         name = try reader.text("lease name", max: Lease.nameBytesMax)
         switch try reader.byte("lease action") {
         case 1:

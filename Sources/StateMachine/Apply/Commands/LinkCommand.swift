@@ -10,11 +10,11 @@ public struct LinkCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         key.write(to: &writer)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         key = try LinkKey(from: &reader)
         at = try reader.text("at")
     }

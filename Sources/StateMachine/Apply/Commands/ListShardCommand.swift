@@ -17,12 +17,12 @@ public struct ListShardCommand: CommandDefinition {
         self.init(Shard(name: name, number: 0, identity: 0, addresses: []), isReplacement: true)
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         shard.write(to: &writer)
         writer.byte(isReplacement ? 1 : 0)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         shard = try Shard(from: &reader)
         isReplacement = try reader.bool("replacement")
     }

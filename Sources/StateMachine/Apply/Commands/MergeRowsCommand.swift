@@ -11,11 +11,11 @@ public struct MergeRowsCommand: CommandDefinition {
         self.rule = rule
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(rule.rawValue)
         rows.write(to: &writer)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let raw = try reader.byte("conflict rule")
         guard let rule = ConflictRule(rawValue: raw) else { throw reader.failure("conflict rule: \(raw) is unknown") }
         self.rule = rule

@@ -8,8 +8,8 @@ public struct MigrateRowsCommand: CommandDefinition {
     public var countMax: Int
     public init(countMax: Int) { self.countMax = countMax }
 
-    func write(to writer: inout ByteWriter) { writer.varint(UInt64(max(0, countMax))) }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package func write(to writer: inout ByteWriter) { writer.varint(UInt64(max(0, countMax))) }
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let count = try reader.varint("count limit")
         guard count <= UInt64(CommandLimits.collectMax) else {
             throw reader.failure("count limit: \(count) exceeds the limit of \(CommandLimits.collectMax)")

@@ -8,7 +8,7 @@ public enum ModelChoiceCommand: CommandDefinition {
     /// Lets each node's own settings decide again, and cancels a change that is in progress.
     case clear
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .external(let model):
             writer.byte(1)
@@ -17,7 +17,7 @@ public enum ModelChoiceCommand: CommandDefinition {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("model choice") {
         case 1: self = .external(try ExternalModel(from: &reader))
         case 2: self = .clear

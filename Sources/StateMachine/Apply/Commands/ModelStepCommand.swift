@@ -19,7 +19,7 @@ public enum ModelStepCommand: CommandDefinition {
     /// Removes a model's vectors from these rows, unless it is the current or next model.
     case drop(model: String, rows: [Int64])
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .report(let node, let models):
             writer.byte(1)
@@ -37,7 +37,7 @@ public enum ModelStepCommand: CommandDefinition {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("model step") {
         case 1:
             let node = try reader.varint("node")

@@ -18,7 +18,7 @@ public enum MoveCommand: CommandDefinition {
 
     var requiredLevel: UInt16 { if case .revoke = self { FeatureLevel.historyFixes } else { Self.featureLevel } }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .begin(let subtree, let target):
             writer.byte(1)
@@ -40,7 +40,7 @@ public enum MoveCommand: CommandDefinition {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("action") {
         case 1: self = try .begin(Subtree(from: &reader), target: reader.shardName())
         case 2: self = try .finish(move: reader.varint("move"), problems: reader.lines(), warnings: reader.lines())

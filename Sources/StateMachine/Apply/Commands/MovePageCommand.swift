@@ -6,13 +6,23 @@ public struct MovePageCommand: CommandDefinition {
     static let number: UInt8 = 162
     static let featureLevel = FeatureLevel.fleet
 
-    var move: UInt64
-    var earlierPages: UInt64
-    var counters: MoveCounters
-    var removals: [ItemKey] = []
-    var items: [MovedItem] = []
+    package var move: UInt64
+    package var earlierPages: UInt64
+    package var counters: MoveCounters
+    package var removals: [ItemKey]
+    package var items: [MovedItem]
 
-    func write(to writer: inout ByteWriter) {
+    package init(
+        move: UInt64, earlierPages: UInt64, counters: MoveCounters, removals: [ItemKey] = [], items: [MovedItem] = []
+    ) {
+        self.move = move
+        self.earlierPages = earlierPages
+        self.counters = counters
+        self.removals = removals
+        self.items = items
+    }
+
+    package func write(to writer: inout ByteWriter) {
         writer.varint(move)
         writer.varint(earlierPages)
         counters.write(to: &writer)
@@ -48,7 +58,7 @@ public struct MovePageCommand: CommandDefinition {
 }
 
 extension MovePageCommand {
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         try self.init(
             move: reader.varint("move"), earlierPages: reader.varint("earlier pages"),
             counters: MoveCounters(from: &reader),

@@ -31,9 +31,15 @@ public struct MoveStepCommand: CommandDefinition {
 
     /// Says that the target's copies equal the frozen subtree, so that it takes no more pages.
     public struct Seal: Hashable, Sendable {
-        var pages: UInt64
-        var counters: MoveCounters
-        var hasErased: Bool
+        package var pages: UInt64
+        package var counters: MoveCounters
+        package var hasErased: Bool
+
+        package init(pages: UInt64, counters: MoveCounters, hasErased: Bool) {
+            self.pages = pages
+            self.counters = counters
+            self.hasErased = hasErased
+        }
     }
 
     public var move: UInt64
@@ -51,7 +57,7 @@ public struct MoveStepCommand: CommandDefinition {
         }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(move)
         switch step {
         case .join(let move, let map):
@@ -79,7 +85,7 @@ public struct MoveStepCommand: CommandDefinition {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         move = try reader.varint("move")
         switch try reader.byte("step") {
         case 1: step = try .join(LocalMove(from: &reader), FleetMap(from: &reader))
@@ -164,7 +170,7 @@ extension ApplyContext {
             }
             guard earlier.isFinished else { return false }
         }
-        var part = MovePart(move: plan, firstIndex: index)
+        var part = MovePart(starting: plan, at: index)
         part.move.phase = isSource ? .copying : .staging
         let after = plan.applied(to: map)
         if isSource { part.warnings = Move.limited(try database.warnings(of: plan, under: after)) }

@@ -12,11 +12,11 @@ public struct PurgeCommand: CommandDefinition {
         self.countMax = countMax
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.optionalText(archivedBefore)
         writer.varint(countMax.map { UInt64(max(1, $0)) } ?? 0)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         archivedBefore = try reader.optionalText("archived_before")
         let count = try reader.varint("count limit")
         guard count <= UInt64(CommandLimits.collectMax) else {

@@ -46,7 +46,7 @@ public struct PushCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(sender)
         writer.text(receiver)
         writer.optionalText(origin)
@@ -66,7 +66,7 @@ public struct PushCommand: CommandDefinition {
         writer.text(at)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         sender = try reader.text("sender")
         receiver = try reader.text("receiver")
         origin = try reader.optionalText("origin")

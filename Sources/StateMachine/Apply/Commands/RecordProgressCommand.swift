@@ -38,7 +38,7 @@ public struct RecordProgressCommand: CommandDefinition {
             self.resolved = resolved
         }
 
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             writer.text(address)
             writer.optional(acked) { $0.signed($1) }
             writer.optional(failed) { $0.signed($1) }
@@ -48,7 +48,7 @@ public struct RecordProgressCommand: CommandDefinition {
             writer.bodies(deadLetters)
             writer.bodies(resolved.map { ChangeNumber(value: $0) })
         }
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             address = try reader.text("address")
             acked = try reader.optional("acked") { reader throws(CodecError) in try reader.signed("acked") }
             failed = try reader.optional("failed") { reader throws(CodecError) in try reader.signed("failed") }
@@ -72,13 +72,13 @@ public struct RecordProgressCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(peers)
         writer.texts(dropped)
         writer.bodies(subscribers)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         peers = try reader.bodies("notes", countMax: CommandLimits.batchMax, as: PeerUpdate.self)
         dropped = try reader.ids("dropped")
         subscribers = try reader.bodies("subscribers", countMax: CommandLimits.batchMax, as: SubscriberUpdate.self)
@@ -178,7 +178,7 @@ public struct SubscriberUpdate: CommandBody {
         self.retries = retries
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.optional(cursor) { $0.signed($1) }
         writer.signed(deliveredCount)
@@ -186,7 +186,7 @@ public struct SubscriberUpdate: CommandBody {
         writer.bodies(redelivered.map { ChangeNumber(value: $0) })
         writer.bodies(retries.map { ChangeNumber(value: $0) })
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("subscription")
         cursor = try reader.optional("told") { reader throws(CodecError) in try reader.signed("told") }
         deliveredCount = try reader.signed("delivered")
@@ -227,13 +227,13 @@ public struct DeadLetter: CommandBody {
         self.reason = reason
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.signed(change)
         writer.text(kind)
         writer.text(id)
         writer.text(reason)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         change = try reader.signed("change")
         kind = try reader.text("kind")
         id = try reader.text("id")

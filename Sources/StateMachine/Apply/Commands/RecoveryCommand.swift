@@ -24,7 +24,7 @@ public enum RecoveryCommand: CommandDefinition {
     /// Records that the listed root and all other shards have reached feature level 13.
     case rootUpgraded
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         switch self {
         case .replaced(let identity, let version):
             writer.byte(1)
@@ -57,7 +57,7 @@ public enum RecoveryCommand: CommandDefinition {
         }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         switch try reader.byte("step") {
         case 1: self = try .replaced(identity: reader.fixed64("identity"), version: reader.varint("version"))
         case 2: self = try .becomeRoot(Shard(from: &reader), FleetMap(from: &reader))

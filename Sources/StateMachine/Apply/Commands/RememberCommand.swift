@@ -18,13 +18,13 @@ public struct RememberCommand: CommandDefinition {
         self.pendingID = pendingID
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         store.write(to: &writer)
         writer.text(caller)
         writer.text(pendingID)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         store = try StoreCommand(from: &reader)
         caller = try reader.text("caller")
         pendingID = try reader.text("pending id")

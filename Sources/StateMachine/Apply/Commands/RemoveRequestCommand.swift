@@ -6,8 +6,8 @@ public struct RemoveRequestCommand: CommandDefinition {
     public var pendingID: String
     public init(pendingID: String) { self.pendingID = pendingID }
 
-    func write(to writer: inout ByteWriter) { writer.text(pendingID) }
-    init(from reader: inout ByteReader) throws(CodecError) { pendingID = try reader.text("pending id") }
+    package func write(to writer: inout ByteWriter) { writer.text(pendingID) }
+    package init(from reader: inout ByteReader) throws(CodecError) { pendingID = try reader.text("pending id") }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         let found = try context.row("SELECT number, status, namespace FROM pending WHERE id = ?1", [.text(pendingID)]) {

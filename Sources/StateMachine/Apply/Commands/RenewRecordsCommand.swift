@@ -7,11 +7,11 @@ public struct RenewRecordsCommand: CommandDefinition {
     public var versions: [Int64]
     public init(versions: [Int64]) { self.versions = versions }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(UInt64(versions.count))
         for version in versions { writer.signed(version) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         versions = []
         for _ in 0..<(try reader.length("versions", max: RecordLimits.countMax)) {
             versions.append(try reader.signed("version"))

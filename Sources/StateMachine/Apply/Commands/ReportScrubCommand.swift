@@ -16,13 +16,13 @@ public struct ReportScrubCommand: CommandDefinition {
         self.report = report
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(node)
         writer.varint(report.finished)
         writer.byte(report.stage.rawValue)
         writer.texts(report.setAside)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         node = try reader.varint("node")
         let finished = try reader.varint("finished erasure")
         let raw = try reader.byte("stage")

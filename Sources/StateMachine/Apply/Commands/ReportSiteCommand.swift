@@ -10,12 +10,12 @@ public struct ReportSiteCommand: CommandDefinition {
         self.departed = departed
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         site.write(to: &writer)
         writer.varint(UInt64(departed.count))
         for node in departed { writer.varint(node) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         site = try NodeSite(from: &reader)
         departed = []
         for _ in 0..<(try reader.length("departed nodes", max: Sites.nodesMax)) {

@@ -14,12 +14,12 @@ public struct ReportTimeCommand: CommandDefinition {
         self.nanoseconds = nanoseconds
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(node)
         writer.varint(round)
         writer.signed(nanoseconds)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         node = try reader.varint("node")
         round = try reader.varint("round")
         nanoseconds = try reader.signed("time")

@@ -7,11 +7,11 @@ public struct RequestTimeCommand: CommandDefinition {
     public var voters: [UInt64]
     public init(voters: [UInt64]) { self.voters = voters }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(UInt64(voters.count))
         for voter in voters { writer.varint(voter) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         voters = []
         for _ in 0..<(try reader.length("voters", max: CommandLimits.votersMax)) {
             voters.append(try reader.varint("voter"))

@@ -10,11 +10,11 @@ public struct RestoreCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         at = try reader.text("at")
     }

@@ -32,11 +32,11 @@ public struct RetentionCommand: CommandDefinition, Codable {
             .map { "\($0.name) must be \($0.range.lowerBound) to \($0.range.upperBound)" }
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         for limit in limits { writer.optional(limit.value) { $0.signed($1) } }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         func next() throws(CodecError) -> Int64? { try reader.bool("limit") ? try reader.signed("limit") : nil }
         historySeconds = try next()
         auditSeconds = try next()

@@ -25,14 +25,14 @@ public struct RevertCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.varint(version)
         writer.optional(expectedVersion) { $0.varint($1) }
         for text in [caller, pendingID, at] { writer.text(text) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         version = try reader.varint("version")
         expectedVersion = try reader.expectedVersion()
@@ -47,7 +47,7 @@ public struct RevertCommand: CommandDefinition {
 
 extension ApplyContext {
     /// The write that a revert comes to.
-    enum RevertWrite {
+    package enum RevertWrite {
         case perform(GovernedCommand.Action, state: Memory)
         case restore
         case refuse(Outcome)
@@ -83,7 +83,7 @@ extension ApplyContext {
     }
 
     /// Chooses the write for a revert, and sets its `options`. It changes no row, so an undo plan uses it too.
-    func prepare(_ command: RevertCommand) throws(StoreError) -> RevertWrite {
+    package func prepare(_ command: RevertCommand) throws(StoreError) -> RevertWrite {
         let missing = RevertWrite.refuse(.refused(.versionMissing, detail: String(command.version)))
         guard let kept = try database.version(command.version, of: command.id), try canSee(kept) else { return missing }
         if meta.has(.historyFixes) {

@@ -18,13 +18,13 @@ public struct SetPassagesCommand: PassagesCommand {
             passages = PassageVectors(vectors)
         }
 
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             writer.text(id)
             writer.blob(text.bytes)
             passages.write(to: &writer)
         }
 
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             id = try reader.text("id")
             text = try TextDigest(from: &reader)
             passages = try PassageVectors(from: &reader)

@@ -15,12 +15,12 @@ public struct SetRecordPassagesCommand: PassagesCommand {
             passages = PassageVectors(vectors)
         }
 
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             writer.signed(version)
             passages.write(to: &writer)
         }
 
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             version = try reader.signed("version")
             passages = try PassageVectors(from: &reader)
         }

@@ -16,12 +16,12 @@ public struct SetRegisterCommand: CommandDefinition {
         self.expectedVersion = expectedVersion
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(key)
         writer.blob(value)
         writer.optional(expectedVersion) { $0.varint($1) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         key = try reader.text("register key", max: CommandLimits.registerKeyBytesMax)
         guard !key.isEmpty else { throw reader.failure("register key: empty") }
         value = try reader.blob("register value", max: CommandLimits.registerValueBytesMax)

@@ -20,7 +20,7 @@ public struct SetVectorsCommand: CommandDefinition {
         self.items = items
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(model)
         writer.varint(UInt64(items.count))
         for item in items {
@@ -28,7 +28,7 @@ public struct SetVectorsCommand: CommandDefinition {
             item.entry.write(to: &writer)
         }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         model = try reader.text("model", max: CommandLimits.modelBytesMax)
         let count = try reader.length("items", max: CommandLimits.vectorsMax)
         items = []

@@ -13,11 +13,11 @@ public struct SettleDeliveriesCommand: CommandDefinition {
             self.number = number
             self.isDelivered = isDelivered
         }
-        func write(to writer: inout ByteWriter) {
+        package func write(to writer: inout ByteWriter) {
             writer.signed(number)
             writer.byte(isDelivered ? 1 : 0)
         }
-        init(from reader: inout ByteReader) throws(CodecError) {
+        package init(from reader: inout ByteReader) throws(CodecError) {
             number = try reader.signed("delivery")
             isDelivered = try reader.bool("delivered")
         }
@@ -29,11 +29,11 @@ public struct SettleDeliveriesCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(results)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         results = try reader.bodies("results", countMax: CommandLimits.settleMax, as: Result.self)
         at = try reader.text("at")
     }

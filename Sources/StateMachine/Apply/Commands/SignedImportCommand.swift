@@ -18,13 +18,13 @@ public struct SignedImportCommand: CommandDefinition {
 
     var requiredLevel: UInt16 { max(Self.featureLevel, rows.requiredLevel) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.bodies(signers)
         rows.write(to: &writer)
         writer.bodies(links)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         signers = try reader.bodies("signers", countMax: 2 * CommandLimits.batchMax, as: SignerCommand.self)
         rows = try FullImportCommand(from: &reader)
         links = try reader.bodies("link signatures", countMax: CommandLimits.batchMax, as: SignedLinkCommand.self)

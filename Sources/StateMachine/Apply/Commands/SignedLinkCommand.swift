@@ -12,13 +12,13 @@ public struct SignedLinkCommand: CommandDefinition {
         self.signature = signature
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         link.write(to: &writer)
         writer.text(signature.signer)
         writer.blob(signature.bytes)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         link = try LinkCommand(from: &reader)
         signature = MemorySignature(
             signer: try reader.text("signer", max: 512),

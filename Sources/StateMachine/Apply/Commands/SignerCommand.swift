@@ -15,12 +15,12 @@ public struct SignerCommand: CommandDefinition {
         self.publicKey = publicKey
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(name)
         writer.optional(publicKey) { $0.blob($1) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         name = try reader.text("signer", max: 512)
         publicKey = try reader.bool("public key") ? try reader.blob("public key", max: Ed25519.keyBytes) : nil
     }
@@ -67,13 +67,13 @@ public struct Signer: Hashable, Sendable {
 }
 
 extension Signer {
-    init(_ statement: Statement) {
+    package init(_ statement: Statement) {
         name = statement.text(0)
         publicKey = statement.blob(1)
         isRevoked = statement.int64(2) != 0
     }
 
-    static func named(_ name: String, in database: Database) throws(StoreError) -> Signer? {
+    package static func named(_ name: String, in database: Database) throws(StoreError) -> Signer? {
         let statement = try database.statement("SELECT name, public_key, revoked FROM signers WHERE name = ?1")
         defer { statement.reset() }
         try statement.bind(1, name)

@@ -27,7 +27,7 @@ public struct StandardCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(namespace)
         writer.optionalText(memoryID)
         writer.text(placeholderID)
@@ -35,7 +35,7 @@ public struct StandardCommand: CommandDefinition {
         writer.optionalText(policy)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         namespace = try reader.text("namespace")
         memoryID = try reader.optionalText("standard_id")
         placeholderID = try reader.text("placeholder id")

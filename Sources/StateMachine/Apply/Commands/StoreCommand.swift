@@ -38,7 +38,7 @@ public struct StoreCommand: CommandDefinition {
         self.metadata = metadata
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.byte(tier.rawValue)
         writer.text(namespace)
@@ -52,7 +52,7 @@ public struct StoreCommand: CommandDefinition {
         writer.optional(expiresAt) { $0.text($1) }
         writer.text(metadata)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         tier = try reader.tier("tier")
         namespace = try reader.text("namespace")

@@ -30,7 +30,7 @@ public struct SubscribeCommand: CommandDefinition {
         self.at = at
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.text(url)
         writer.text(events)
@@ -41,7 +41,7 @@ public struct SubscribeCommand: CommandDefinition {
         writer.text(agentRowID)
         writer.text(at)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         url = try reader.text("url")
         events = try reader.text("events")

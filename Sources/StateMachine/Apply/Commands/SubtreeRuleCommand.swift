@@ -13,14 +13,14 @@ public struct SubtreeRuleCommand: CommandDefinition {
 
     public init(_ rule: SubtreeRule) { self.rule = rule }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         rule.write(to: &writer)
         writer.byte(keepsPolicy ? 1 : 0)
         writer.byte(keepsRegions ? 1 : 0)
         writer.varint(mapVersion)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         rule = try SubtreeRule(from: &reader)
         keepsPolicy = try reader.bool("keeps policy")
         keepsRegions = try reader.bool("keeps regions")

@@ -20,14 +20,14 @@ public struct TouchCommand: CommandDefinition {
         self.midStepSeconds = midStepSeconds
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.texts(ids)
         writer.text(at)
         writer.signed(atNanoseconds)
         writer.signed(shortStepSeconds)
         writer.signed(midStepSeconds)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         ids = try reader.texts("ids", countMax: CommandLimits.touchMax, bytesMax: CommandLimits.textBytesMax)
         at = try reader.text("at")
         atNanoseconds = try reader.signed("at in nanoseconds")
@@ -145,25 +145,25 @@ extension ApplyContext {
 }
 
 /// The columns that a touch may change.
-struct TouchedColumns: Hashable {
-    var tier: Tier
-    var priority: Int64
-    var accessCount: Int64
-    var version: UInt64
-    var updatedAt: String
+package struct TouchedColumns: Hashable {
+    package var tier: Tier
+    package var priority: Int64
+    package var accessCount: Int64
+    package var version: UInt64
+    package var updatedAt: String
     var lastAccessedAt: String
-    var expiresAt: String?
+    package var expiresAt: String?
 }
 
 /// Computes the effect of a recall on one row (access count, TTL extension, promotion, priority), without database
 /// access.
-enum TouchRule {
+package enum TouchRule {
     static let accessCountMax: Int64 = 1_000_000
     static let promotionAccessCount: Int64 = 5
     static let priorityBumpEvery: Int64 = 10
     /// The greatest difference between clocks, and the longest delay of a commit, that the feed tolerates when it
     /// reports an expiry.
-    static let clockToleranceSeconds: Int64 = 60
+    package static let clockToleranceSeconds: Int64 = 60
 
     /// - Parameters:
     ///   - row: the row before the recall. Its `lastAccessedAt` is ignored.

@@ -6,8 +6,8 @@ public struct TrimHistoryCommand: CommandDefinition {
 
     public init() {}
 
-    func write(to writer: inout ByteWriter) {}
-    init(from reader: inout ByteReader) {}
+    package func write(to writer: inout ByteWriter) {}
+    package init(from reader: inout ByteReader) {}
 
     /// - Returns: the number of changes, texts and requests that were removed. More may remain unless it is 0.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {

@@ -10,11 +10,11 @@ public struct UnlinkCommand: CommandDefinition {
         self.targetID = targetID
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(sourceID)
         writer.text(targetID)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         sourceID = try reader.text("source_id")
         targetID = try reader.text("target_id")
     }

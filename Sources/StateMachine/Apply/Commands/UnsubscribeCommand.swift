@@ -12,12 +12,12 @@ public struct UnsubscribeCommand: CommandDefinition {
         self.namespace = namespace
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.optionalText(id)
         writer.text(owner)
         writer.text(namespace)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.optionalText("id")
         owner = try reader.text("owner")
         namespace = try reader.text("namespace")

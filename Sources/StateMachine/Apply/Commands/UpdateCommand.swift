@@ -39,7 +39,7 @@ public struct UpdateCommand: CommandDefinition {
         self.expectedVersion = expectedVersion
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.optional(title) { $0.text($1) }
         writer.optional(content) { $0.text($1) }
@@ -53,7 +53,7 @@ public struct UpdateCommand: CommandDefinition {
         writer.text(at)
         writer.optional(expectedVersion) { $0.varint($1) }
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         title = try reader.optionalText("title")
         content = try reader.optionalText("content")

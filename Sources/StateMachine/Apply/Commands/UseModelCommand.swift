@@ -9,8 +9,8 @@ public struct UseModelCommand: CommandDefinition {
     public var model: String
     public init(model: String) { self.model = model }
 
-    func write(to writer: inout ByteWriter) { writer.text(model) }
-    init(from reader: inout ByteReader) throws(CodecError) { model = try reader.modelTag() }
+    package func write(to writer: inout ByteWriter) { writer.text(model) }
+    package init(from reader: inout ByteReader) throws(CodecError) { model = try reader.modelTag() }
 
     /// - Returns: a count of 1 if a change is now in progress, or 0 if the cluster already uses this model.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {

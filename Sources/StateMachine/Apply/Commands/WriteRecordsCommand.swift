@@ -16,8 +16,8 @@ public struct WriteRecordsCommand: CommandDefinition {
         return steps.contains(where: \.hasVectors) ? FeatureLevel.externalVectors : Self.featureLevel
     }
 
-    func write(to writer: inout ByteWriter) { writer.bodies(steps) }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package func write(to writer: inout ByteWriter) { writer.bodies(steps) }
+    package init(from reader: inout ByteReader) throws(CodecError) {
         steps = try reader.bodies("steps", countMax: RecordLimits.countMax, as: RecordStep.self)
     }
 
@@ -27,7 +27,7 @@ public struct WriteRecordsCommand: CommandDefinition {
     }
 
     /// Whether a step can touch more records than it names.
-    var hasRanges: Bool { steps.contains { if case .deleteAll = $0.action { true } else { false } } }
+    package var hasRanges: Bool { steps.contains { if case .deleteAll = $0.action { true } else { false } } }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         // A savepoint makes FTS5 flush its pending terms, so it is opened only if a refusal can follow a change.

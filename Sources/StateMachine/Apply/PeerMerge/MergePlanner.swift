@@ -5,8 +5,8 @@
 ///
 /// A "copy" is a row into which an ai-memory v0.6.3 node has merged the text of another id with the same title. A
 /// version is known "first-hand" if a client wrote it here or at the node that pushed it (`VersionOwners.swift`).
-struct MergePlanner {
-    enum Step {
+package struct MergePlanner {
+    package enum Step {
         case ignore
         case insert
         /// The id is deleted here.
@@ -35,12 +35,18 @@ struct MergePlanner {
     /// How long after an edit a peer can still process the restore that preceded it.
     private static let restoreDelayNanosecondsMax: Int64 = 60 * Timestamp.nanosecondsPerSecond
 
-    let database: Database
-    let now: String
+    package let database: Database
+    package let now: String
     /// The row comes from the v0.6.3 node where a client wrote it.
-    var isFirstHand = false
+    let isFirstHand: Bool
 
-    func step(for incoming: Memory) throws(StoreError) -> Step {
+    package init(database: Database, now: String, isFirstHand: Bool = false) {
+        self.database = database
+        self.now = now
+        self.isFirstHand = isFirstHand
+    }
+
+    package func step(for incoming: Memory) throws(StoreError) -> Step {
         let holder = try database.titleHolder(for: incoming)
         if let holder, holder.memory.id.hasSameBytes(as: incoming.id) {
             return try step(for: incoming, live: holder, holder: nil)
@@ -158,7 +164,7 @@ struct MergePlanner {
 
 extension Database {
     /// The live memory with the title and namespace of this one, compared by bytes.
-    func titleHolder(for memory: Memory) throws(StoreError) -> MemoryRow? {
+    package func titleHolder(for memory: Memory) throws(StoreError) -> MemoryRow? {
         try row(
             "SELECT \(MemoryRow.columns) FROM memories WHERE namespace = ?1 AND title = ?2",
             [.text(memory.namespace), .text(memory.title)]
@@ -171,7 +177,7 @@ extension Database {
         }
     }
 
-    func archiveInfo(_ id: String) throws(StoreError) -> ArchiveInfo? {
+    package func archiveInfo(_ id: String) throws(StoreError) -> ArchiveInfo? {
         try row("SELECT \(ArchiveInfo.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchiveInfo($0) }
     }
 }

@@ -15,11 +15,11 @@ public struct PresenceTime: CommandBody {
         self.nanoseconds = nanoseconds
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.text(id)
         writer.signed(nanoseconds)
     }
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         nanoseconds = try reader.signed("time")
     }
@@ -27,12 +27,12 @@ public struct PresenceTime: CommandBody {
 
 extension Database {
     /// - Returns: nil if the id was never deleted or revived while the store had peers.
-    func presenceTime(of id: String) throws(StoreError) -> Int64? {
+    package func presenceTime(of id: String) throws(StoreError) -> Int64? {
         guard has(.mergeAndAuthFixes) else { return nil }
         return try row("SELECT at FROM presence_times WHERE id = ?1", [.text(id)]) { $0.int64(0) }
     }
 
-    func hasTombstone(_ id: String) throws(StoreError) -> Bool {
+    package func hasTombstone(_ id: String) throws(StoreError) -> Bool {
         try row("SELECT 1 FROM tombstones WHERE id = ?1", [.text(id)]) { _ in true } ?? false
     }
 }

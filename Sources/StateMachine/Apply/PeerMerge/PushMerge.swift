@@ -1,11 +1,11 @@
 // The rules for merging a federation peer's row with the local row.
 
 /// Why a memory was archived, and how new a peer's row must be to make it live again.
-struct ArchiveInfo {
+package struct ArchiveInfo {
     static let columns = "archived_at, updated_at, archive_reason"
     /// The archive reason of a memory that a peer archived.
     static let peerReason = "sync_push"
-    static let expiredReason = "ttl_expired"
+    package static let expiredReason = "ttl_expired"
     static let consolidatedReason = "consolidated"
     /// The archive reason of a memory whose title a peer deleted or archived under another id.
     static let mergedReason = "sync_merged"
@@ -18,9 +18,9 @@ struct ArchiveInfo {
     var isFromPeer: Bool
     var isExpired: Bool
     /// Whether to resend the archiving to a peer that still has the memory live.
-    var shouldResend: Bool { !isFromPeer && !isExpired }
+    package var shouldResend: Bool { !isFromPeer && !isExpired }
     /// Whether the reason is `mergedReason`. Such a memory becomes live again as soon as a peer sends it.
-    var isMerged: Bool
+    package var isMerged: Bool
 
     /// Reads the current row of a statement that selected `columns`.
     init(_ statement: Statement) {

@@ -7,19 +7,19 @@
 extension PresenceTime {
     /// The id under which the time of a namespace's standard is stored and sent. It contains a hash, because a
     /// namespace can be longer than an id.
-    static func id(ofStandard namespace: String) -> String {
+    package static func id(ofStandard namespace: String) -> String {
         "standard:" + Array(namespace.utf8).withUnsafeBytes { SHA256Digest.hexadecimal(of: $0) }
     }
 
     /// The id under which a store records that it replaced or cleared this standard. It is not sent to peers.
-    static func id(ofFormerStandard memoryID: String, in namespace: String) -> String {
+    package static func id(ofFormerStandard memoryID: String, in namespace: String) -> String {
         id(ofStandard: namespace + "\u{1F}" + memoryID)
     }
 }
 
 extension Database {
     /// A standard that was set before the store had peers has only the time in its row.
-    func standardTime(of namespace: String) throws(StoreError) -> Int64? {
+    package func standardTime(of namespace: String) throws(StoreError) -> Int64? {
         if let time = try presenceTime(of: PresenceTime.id(ofStandard: namespace)) { return time }
         let text = try row("SELECT updated_at FROM standards WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
         return text.flatMap { Timestamp.parse($0) }

@@ -23,7 +23,7 @@ extension Database {
     }
 
     /// The id of the memory that this one is merged into.
-    func holderID(of id: String) throws(StoreError) -> String? {
+    package func holderID(of id: String) throws(StoreError) -> String? {
         try row("SELECT memory_id FROM other_ids WHERE id = ?1", [.text(id)]) { $0.text(0) }
     }
 

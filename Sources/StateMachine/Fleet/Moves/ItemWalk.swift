@@ -4,16 +4,16 @@
 // subtree and not on that of the store.
 
 /// The namespaces of a subtree that a shard owns, or those that it does not own.
-struct MoveScope {
+package struct MoveScope {
     /// What all spellings of those namespaces begin with.
-    let stem: [UInt8]
-    let contains: (String) -> Bool
+    package let stem: [UInt8]
+    package let contains: (String) -> Bool
 
     /// What the paths of their record spaces begin with.
     var pathStem: [UInt8] { stem.map { $0 == UInt8(ascii: "/") ? 0 : $0 } }
 
     /// - Parameter subtree: nil for all namespaces.
-    init(_ subtree: Subtree?, in fleet: FleetState, isOwned: Bool) {
+    package init(_ subtree: Subtree?, in fleet: FleetState, isOwned: Bool) {
         // Three ASCII characters are the composed form of another character, such as K of the Kelvin sign.
         stem = Array((subtree?.prefix ?? "").utf8.prefix { $0 < 0x80 && !"K;`".utf8.contains($0) })
         contains = { subtree?.contains($0) != false && fleet.owns($0) == isOwned }
@@ -76,7 +76,7 @@ private struct ItemSource {
 extension Database {
     /// Visits the keys of the items after `start`, until `visit` returns false. Some of them may have no rows.
     /// - Returns: whether all were visited.
-    func walk(
+    package func walk(
         _ scope: MoveScope, after start: ItemKey?, kinds: [ItemKind],
         _ visit: (ItemKey) throws(StoreError) -> Bool
     ) throws(StoreError) -> Bool {
@@ -97,7 +97,7 @@ extension Database {
     }
 
     /// Counts the items of a kind. Those of `deleted` include the versions of all memories.
-    func countRows(of kind: ItemKind, in scope: MoveScope) throws(StoreError) -> Int {
+    package func countRows(of kind: ItemKind, in scope: MoveScope) throws(StoreError) -> Int {
         var count = 0
         let sql =
             ItemSource.byKind[Int(kind.rawValue)].countSQL + (kind == .deleted ? " AND \(Change.isHistorySQL)" : "")
@@ -108,7 +108,7 @@ extension Database {
         return count
     }
 
-    func eachNamespace(
+    package func eachNamespace(
         of kind: ItemKind, in scope: MoveScope, from first: Value?, _ visit: (Value) throws(StoreError) -> Bool
     ) throws(StoreError) -> Bool {
         if kind == .unplacedRemovedID { return try visit(.text("")) }
@@ -188,7 +188,7 @@ extension Database {
         """
 
     /// Returns the changes that made one version of a memory, as rows of `Table.versionedChanges`.
-    func historyRows(of key: ItemKey) throws(StoreError) -> [MovedItem.Row] {
+    package func historyRows(of key: ItemKey) throws(StoreError) -> [MovedItem.Row] {
         var found: [MovedItem.Row] = []
         let first = try firstChange(of: key.id, fromVersion: UInt64(clamping: key.part))
         try scan(Self.historySQL, [.text(key.id), .integer(first)]) { row in
@@ -200,7 +200,7 @@ extension Database {
     }
 
     /// An expired record counts as live here, so that the rows of a move do not depend on a clock.
-    func recordRow(of key: ItemKey) throws(StoreError) -> (record: StoredRecord, isLive: Bool)? {
+    package func recordRow(of key: ItemKey) throws(StoreError) -> (record: StoredRecord, isLive: Bool)? {
         if key.kind == .record { return try recordRow(RecordSpace(path: key.position.asBytes), key.id, at: .min) }
         let name = String(decoding: key.position.asBytes, as: UTF8.self)
         return try recordRow(RecordSpace(path: key.namespace.asBytes), name, at: .min)

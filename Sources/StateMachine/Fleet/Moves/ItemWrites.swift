@@ -233,6 +233,6 @@ extension ApplyContext {
 }
 
 /// The positions of columns in a row of `Table.versionedChanges`.
-enum ChangeColumns {
-    static let (kind, origin, detail, before, title, namespace) = (2, 4, 7, 8, 9, 10)
+package enum ChangeColumns {
+    package static let (kind, origin, detail, before, title, namespace) = (2, 4, 7, 8, 9, 10)
 }

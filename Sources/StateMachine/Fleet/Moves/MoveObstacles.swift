@@ -4,14 +4,14 @@
 
 extension Database {
     /// A standard such as that of `team/**` binds only the namespaces of its own shard.
-    func problems(ofSubtreeStandardsOver move: LocalMove, under map: FleetMap) throws(StoreError) -> [String] {
+    package func problems(ofSubtreeStandardsOver move: LocalMove, under map: FleetMap) throws(StoreError) -> [String] {
         try rows("SELECT namespace FROM standards WHERE instr(namespace, '**') ORDER BY 1", []) { $0.text(0) }
             .filter { move.divides($0, under: map) }
             .map { "the standard of '\($0)' would cover two shards; replace it by a policy of `mneme subtrees set`" }
     }
 
     /// Names the subscriptions that will hear of only a part of their namespaces.
-    func warnings(of move: LocalMove, under map: FleetMap) throws(StoreError) -> [String] {
+    package func warnings(of move: LocalMove, under map: FleetMap) throws(StoreError) -> [String] {
         try rows("SELECT id, namespace_filter FROM subscriptions ORDER BY number", []) {
             (id: $0.text(0), filter: $0.optionalText(1) ?? Grant.everywhere)
         }

@@ -49,7 +49,7 @@ public struct MovePart: Hashable, Sendable {
     public var problems: [String] = []
     public var warnings: [String] = []
     /// The log index at which this shard joined.
-    var firstIndex: UInt64
+    package var firstIndex: UInt64
     /// The last item that a source has removed.
     var removedThrough: ItemKey?
     /// Whether the files may hold a text that the other party has erased, or will be asked to erase.
@@ -93,7 +93,7 @@ extension LocalMove {
 }
 
 extension Move: CommandBody {
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         plan.write(to: &writer)
         writer.byte(state.rawValue)
         writer.signed(startedNanoseconds)
@@ -102,7 +102,7 @@ extension Move: CommandBody {
         writer.texts(warnings)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         let plan = try LocalMove(from: &reader)
         guard let state = State(rawValue: try reader.byte("state")) else { throw reader.failure("state: unknown") }
         try self.init(
@@ -112,12 +112,14 @@ extension Move: CommandBody {
 }
 
 extension MovePart: CommandBody {
+    package init(starting move: LocalMove, at index: UInt64) { self.init(move: move, firstIndex: index) }
+
     /// The encoding in which shards exchange it.
     public var bytes: [UInt8] { encoded }
 
     public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         move.write(to: &writer)
         writer.byte(isFinished ? 1 : 0)
         writer.varint(pages)
@@ -130,7 +132,7 @@ extension MovePart: CommandBody {
         writer.byte(needsScrub ? 1 : 0)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         try self.init(
             move: LocalMove(from: &reader), isFinished: reader.bool("finished"), pages: reader.varint("pages"),
             items: reader.varint("items"), deadlineNanoseconds: reader.signed("deadline"), problems: reader.lines(),
@@ -144,16 +146,18 @@ extension ByteReader {
         try texts("lines", countMax: Move.linesMax, bytesMax: CommandLimits.textBytesMax)
     }
 
-    mutating func optionalKey() throws(CodecError) -> ItemKey? { try bool("key") ? try ItemKey(from: &self) : nil }
+    package mutating func optionalKey() throws(CodecError) -> ItemKey? {
+        try bool("key") ? try ItemKey(from: &self) : nil
+    }
 }
 
 extension Database {
-    func movePart() throws(StoreError) -> MovePart? {
+    package func movePart() throws(StoreError) -> MovePart? {
         try row("SELECT body FROM move_part", []) { row throws(StoreError) in try MovePart(stored: row.blob(0)) }
     }
 
     /// - Parameter number: nil for the latest move.
-    func move(_ number: UInt64?) throws(StoreError) -> Move? {
+    package func move(_ number: UInt64?) throws(StoreError) -> Move? {
         let sql = "SELECT body FROM moves WHERE number = coalesce(?1, (SELECT max(number) FROM moves))"
         return try row(sql, [number.map(Value.unsigned) ?? .null]) { row throws(StoreError) in
             try Move(stored: row.blob(0))

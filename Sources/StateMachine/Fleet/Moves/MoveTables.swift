@@ -10,7 +10,7 @@ extension Table {
     static let movePart = Table(
         97, "move_part", key: ["one"], ["version_offset", "body"], move: .derived, export: .omitted, erase: .position)
     /// On a target: the `ItemKey` of each item that it has taken, with the digest that the item had at the source.
-    static let stagedItems = Table(
+    package static let stagedItems = Table(
         98, "staged_items", key: ["kind", "namespace", "position", "id", "part"], ["digest"],
         move: .derived, export: .omitted, erase: .position)
 
@@ -46,9 +46,9 @@ extension Table {
 }
 
 /// Selects an item's rows by the column that holds its id.
-struct RowSelection {
-    let table: Table
-    let rowsSQL: String
+package struct RowSelection {
+    package let table: Table
+    package let rowsSQL: String
     let keysSQL: String
 
     init(_ table: Table, by column: String) {
@@ -58,7 +58,7 @@ struct RowSelection {
         keysSQL = "SELECT \(table.key) \(clauses)"
     }
 
-    static let vectors = [RowSelection(.vectors, by: "row"), RowSelection(.passages, by: "row")]
+    package static let vectors = [RowSelection(.vectors, by: "row"), RowSelection(.passages, by: "row")]
 
     private static let byKind: [[RowSelection]] = ItemKind.allCases.map { kind in
         let converted = kind == .outcome ? [RowSelection(.outcomes, by: "key")] : []
@@ -69,7 +69,7 @@ struct RowSelection {
         return converted + selections.sorted { $0.order < $1.order }.map(\.rows)
     }
 
-    static func carried(with kind: ItemKind) -> [RowSelection] { byKind[Int(kind.rawValue)] }
+    package static func carried(with kind: ItemKind) -> [RowSelection] { byKind[Int(kind.rawValue)] }
 
     /// The tables whose rows a page may hold.
     static let tables = (byKind.joined() + vectors).map(\.table) + [.versionedChanges]

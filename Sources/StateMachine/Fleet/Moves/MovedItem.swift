@@ -4,7 +4,7 @@
 // its earlier versions, or a record.
 
 /// The kinds of item, in the order of a pass. Raw values are stored.
-enum ItemKind: UInt8, CaseIterable {
+package enum ItemKind: UInt8, CaseIterable {
     /// A memory, by the table that says where it is. Only the history is left of a deleted one.
     case live, archived, deleted
     case standard, request, subscription, lease, leaseRequests, outcome
@@ -20,34 +20,34 @@ enum ItemKind: UInt8, CaseIterable {
 
     static let removed = allCases.filter { $0 != .record && !$0.isRemovedID }
 
-    static func copied(from database: Database) -> [ItemKind] {
+    package static func copied(from database: Database) -> [ItemKind] {
         allCases.filter { $0 != .recordByName && $0 != .trace && (!$0.isRemovedID || database.has(.historyFixes)) }
     }
 
-    var isRemovedID: Bool { self == .removedID || self == .unplacedRemovedID }
-    var isOfMemory: Bool { rawValue <= Self.deleted.rawValue }
+    package var isRemovedID: Bool { self == .removedID || self == .unplacedRemovedID }
+    package var isOfMemory: Bool { rawValue <= Self.deleted.rawValue }
 }
 
 /// Names an item, and orders it as the indexes of the source do.
 ///
 /// A record has its version as `namespace`, the path of its space as `position`, and its key as `id`. By name, it has
 /// the path as `namespace` and the key as `position`.
-struct ItemKey: CommandBody {
+package struct ItemKey: CommandBody {
     /// The `part` of every item but a version. It sorts last, so a memory is removed after its history.
     static let whole = Int64.max
 
-    var kind: ItemKind
+    package var kind: ItemKind
     var namespace: Value
     /// The value that orders the items of one namespace, such as a title.
     var position: Value
-    var id: String
+    package var id: String
     /// A version of the memory, or `whole`.
     var part = ItemKey.whole
 
-    var values: [Value] { [.integer(Int64(kind.rawValue)), namespace, position, .text(id), .integer(part)] }
-    var isVersion: Bool { part != Self.whole }
+    package var values: [Value] { [.integer(Int64(kind.rawValue)), namespace, position, .text(id), .integer(part)] }
+    package var isVersion: Bool { part != Self.whole }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(kind.rawValue)
         writer.value(namespace)
         writer.value(position)
@@ -57,7 +57,7 @@ struct ItemKey: CommandBody {
 }
 
 extension ItemKey {
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         guard let kind = ItemKind(rawValue: try reader.byte("kind")) else { throw reader.failure("kind: unknown") }
         try self.init(
             kind: kind, namespace: reader.value(), position: reader.value(), id: reader.text("id"),
@@ -65,7 +65,7 @@ extension ItemKey {
     }
 
     /// Reads the current row of a statement that selected the key of `staged_items`.
-    init(_ row: Statement) throws(StoreError) {
+    package init(_ row: Statement) throws(StoreError) {
         guard let kind = ItemKind(rawValue: UInt8(truncatingIfNeeded: row.int64(0))) else {
             throw StoreError(doing: "read a staged item", message: "unknown kind \(row.int64(0))")
         }
@@ -74,31 +74,35 @@ extension ItemKey {
 }
 
 /// An item with its rows, as the source has them.
-struct MovedItem: CommandBody {
+package struct MovedItem: CommandBody {
     /// With its encoding in a call, an item of this size still fits a request and a log entry.
-    static let bytesMax = 17 << 20
+    package static let bytesMax = 17 << 20
     /// The most items in one batch or command.
-    static let countMax = 4_096
-    static let digestBytes = 16
+    package static let countMax = 4_096
+    package static let digestBytes = 16
 
     /// All columns of one row.
-    struct Row: CommandBody {
+    package struct Row: CommandBody {
         var tableNumber: UInt8
-        var values: [Value]
+        package var values: [Value]
 
         var table: Table? { RowSelection.tables.first { $0.number == tableNumber } }
     }
 
-    var key: ItemKey
-    var memory: Memory?
-    var record: StoredRecord?
-    var rows: [Row] = []
+    package var key: ItemKey
+    package var memory: Memory?
+    package var record: StoredRecord?
+    package var rows: [Row] = []
 
-    var isEmpty: Bool { memory == nil && record == nil && rows.isEmpty && !key.kind.isRemovedID }
+    package init(key: ItemKey) {
+        self.key = key
+    }
 
-    static func digest(of encoded: [UInt8]) -> [UInt8] { Array(SHA256Digest.of(encoded).prefix(digestBytes)) }
+    package var isEmpty: Bool { memory == nil && record == nil && rows.isEmpty && !key.kind.isRemovedID }
 
-    func write(to writer: inout ByteWriter) {
+    package static func digest(of encoded: [UInt8]) -> [UInt8] { Array(SHA256Digest.of(encoded).prefix(digestBytes)) }
+
+    package func write(to writer: inout ByteWriter) {
         key.write(to: &writer)
         writer.optional(memory) { OutcomeCodec.write($1, to: &$0) }
         writer.optional(record) { $1.write(to: &$0) }
@@ -107,7 +111,7 @@ struct MovedItem: CommandBody {
 }
 
 extension MovedItem {
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         key = try ItemKey(from: &reader)
         memory = try reader.bool("memory") ? try OutcomeCodec.readMemory(from: &reader) : nil
         record = try reader.bool("record") ? try StoredRecord(from: &reader) : nil
@@ -116,16 +120,16 @@ extension MovedItem {
 }
 
 extension MovedItem.Row {
-    init(_ table: Table, _ statement: Statement) {
+    package init(_ table: Table, _ statement: Statement) {
         self.init(tableNumber: table.number, values: table.columns.indices.map { statement.value(Int32($0)) })
     }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.byte(tableNumber)
         for value in values { writer.value(value) }
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         self.init(tableNumber: try reader.byte("table"), values: [])
         guard let table else { throw reader.failure("table: the rows of \(tableNumber) do not move") }
         for _ in table.columns { values.append(try reader.value()) }
@@ -148,15 +152,15 @@ extension ByteReader {
 
 /// The content of a value whose type the schema fixes. Null reads as zero or empty, as it does in SQLite.
 extension Value {
-    var asInteger: Int64 { if case .integer(let number) = self { number } else { 0 } }
+    package var asInteger: Int64 { if case .integer(let number) = self { number } else { 0 } }
     var asText: String { if case .text(let text) = self { text } else { "" } }
     var asBytes: [UInt8] { if case .blob(let bytes) = self { bytes } else { [] } }
 }
 
 extension CommandBody {
-    var encoded: [UInt8] { stored.asBytes }
+    package var encoded: [UInt8] { stored.asBytes }
 
-    init(decoding bytes: [UInt8]) throws(CodecError) {
+    package init(decoding bytes: [UInt8]) throws(CodecError) {
         var reader = ByteReader(bytes)
         try self.init(from: &reader)
         try reader.finish()

@@ -15,12 +15,12 @@ extension ApplyContext {
 }
 
 extension Database {
-    func versionOffset() throws(StoreError) -> UInt64 {
+    package func versionOffset() throws(StoreError) -> UInt64 {
         has(.fleet) ? UInt64(try integer("SELECT coalesce((SELECT version_offset FROM move_part), 0)")) : 0
     }
 
     /// Returns a change number that divides the history of a memory into the versions below this one, and the others.
-    func firstChange(of id: String, fromVersion version: UInt64) throws(StoreError) -> Int64 {
+    package func firstChange(of id: String, fromVersion version: UInt64) throws(StoreError) -> Int64 {
         let number = Change.number(index: min(version, Change.indexMax + 1))
         guard has(.fleet), version <= Change.indexMax else { return number }
         // The changes whose version is their log index precede all others.
@@ -40,17 +40,17 @@ extension Database {
 
 extension Change {
     /// The origin of a change that was copied from another shard as history. It is no event of this shard's stream.
-    static let copied = "copied from another shard"
+    package static let copied = "copied from another shard"
     /// The origin of a change whose memory has moved away. It stays in the audit log, but is no longer history.
-    static let leftBehind = "moved to another shard"
+    package static let leftBehind = "moved to another shard"
 
     static let versionSQL = "coalesce(version, number >> \(sequenceBits))"
-    static let isNotCopySQL = "origin IS NOT '\(copied)'"
-    static let isCopiedRemovalSQL = """
+    package static let isNotCopySQL = "origin IS NOT '\(copied)'"
+    package static let isCopiedRemovalSQL = """
         origin = '\(copied)' AND kind NOT IN (\(ChangeKind.stored.rawValue), \(ChangeKind.restored.rawValue))
         """
     /// The condition for the changes that move with their memory.
-    static let isHistorySQL = "kind <= \(ChangeKind.expired.rawValue) AND origin IS NOT '\(leftBehind)'"
+    package static let isHistorySQL = "kind <= \(ChangeKind.expired.rawValue) AND origin IS NOT '\(leftBehind)'"
 }
 
 extension Change {
@@ -65,20 +65,20 @@ extension Change {
 }
 
 /// The counters of the source that must not go back for what moves.
-struct MoveCounters: CommandBody {
+package struct MoveCounters: CommandBody {
     var version: UInt64 = 0
     var leaseToken: Int64 = 0
     var recordVersion: Int64 = 0
     var appended: Int64 = 0
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(version)
         for number in [leaseToken, recordVersion, appended] { writer.signed(number) }
     }
 }
 
 extension MoveCounters {
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         try self.init(
             version: reader.varint("version"), leaseToken: reader.signed("lease token"),
             recordVersion: reader.signed("record version"), appended: reader.signed("appended key"))
@@ -87,7 +87,7 @@ extension MoveCounters {
         }
     }
 
-    init(_ database: Database, appliedIndex: UInt64) throws(StoreError) {
+    package init(_ database: Database, appliedIndex: UInt64) throws(StoreError) {
         let totals = try RecordTotals(database)
         try self.init(
             version: appliedIndex + database.versionOffset(),

@@ -156,14 +156,14 @@ extension MoveDifferences: CommandBody {
 
     public init(bytes: [UInt8]) throws(CodecError) { try self.init(decoding: bytes) }
 
-    func write(to writer: inout ByteWriter) {
+    package func write(to writer: inout ByteWriter) {
         writer.varint(pages)
         writer.varint(UInt64(wanted.count))
         for position in wanted { writer.signed(Int64(position)) }
         writer.bodies(surplus)
     }
 
-    init(from reader: inout ByteReader) throws(CodecError) {
+    package init(from reader: inout ByteReader) throws(CodecError) {
         self.init(pages: try reader.varint("pages"))
         for _ in 0..<(try reader.length("wanted", max: MoveBatch.itemsMax)) {
             wanted.append(try reader.integer("item"))
@@ -202,7 +202,7 @@ extension StoreReader {
     ) throws(StoreError) -> MoveBatch? {
         guard var fleet else { return nil }
         fleet.map = map
-        let part = MovePart(move: move, firstIndex: appliedIndex)
+        let part = MovePart(starting: move, at: appliedIndex)
         var batch = try MoveBatch(self, part, in: fleet, from: start, itemsMax: MoveBatch.itemsMax)
         batch.comparison.move = 0
         return batch

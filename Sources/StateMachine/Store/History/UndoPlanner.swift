@@ -19,9 +19,10 @@ struct UndoPlanner {
         (self.reader, self.query, self.executor) = (reader, query, executor)
         context = try ApplyContext(evaluatingOn: reader.database)
         context.entry.caller = executor.agentID
-        context.entry.auth = AuthContext(permit: executor.permit, namespaces: reader.namespaces)
-        context.entry.auth.registration = RemoteRegistration(
-            agent: executor.agentID, isRegistered: executor.isRegistered)
+        context.entry.auth.permit = executor.permit
+        context.entry.auth.namespaces = reader.namespaces
+        context.entry.auth.registration.agent = executor.agentID
+        context.entry.auth.registration.isRegistered = executor.isRegistered
     }
 
     var hasMissedRegistration: Bool { context.entry.auth.registration.wasMissed }

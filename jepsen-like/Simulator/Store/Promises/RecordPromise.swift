@@ -1,4 +1,4 @@
-import StateMachine
+import Store
 
 /// Checks a write to records against the records before and after it.
 ///

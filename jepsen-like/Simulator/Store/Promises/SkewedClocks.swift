@@ -1,6 +1,6 @@
 import Raft
 import Simulator
-import StateMachine
+import Store
 
 /// The clocks of three nodes. A clock can be wrong by minutes to years, either briefly or permanently.
 ///
