@@ -39,13 +39,7 @@ enum StoreFaults {
         // Otherwise the node would find its log too short for its state and refuse to start.
         try position.write(
             generationPath: directory.generationPath(writer.generation.number), files: directory.files)
-        writer.context.meta.applied.index = position.index
-        writer.context.meta.applied.term = position.term
-        try writer.database.statement("BEGIN IMMEDIATE").run()
-        // A node that had applied almost nothing would otherwise stop at the first command that needs the newer tables.
-        try writer.context.migrate(toLevel: FeatureLevel.max)
-        try writer.context.meta.write(writer.context.statements.updateMeta)
-        try writer.database.statement("COMMIT").run()
+        try writer.context.adopt(index: position.index, term: position.term)
         try writer.checkpoint()
     }
 }

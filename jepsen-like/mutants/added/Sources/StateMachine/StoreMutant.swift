@@ -240,102 +240,115 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
 }
 
 extension StoreMutant {
-    static var snapshotLosesSessions: Bool { chosen == 27 }
-    static var sessionsIgnoreClient: Bool { chosen == 28 }
-    static var publishesUnsyncedSnapshot: Bool { chosen == 29 }
-    static var reappliesAfterInstall: Bool { chosen == 31 }
-    static var adoptsUninstalledSnapshot: Bool { chosen == 32 }
-    static var appliesTwice: Bool { chosen == 34 }
-    static var checkpointsUnsynced: Bool { chosen == 41 }
-    static var forgetsVectorsOfInstall: Bool { chosen == 42 }
-    static var filtersAfterCut: Bool { chosen == 43 }
-    static var executesDecidedAgain: Bool { chosen == 45 }
-    static var passesOverNewCommands: Bool { chosen == 47 }
-    static var collectsByOneClock: Bool { chosen == 62 }
-    static var oneClockMovesTime: Bool { chosen == 63 }
-    static var recallShortens: Bool { chosen == 64 }
-    static var agesWhileWaiting: Bool { chosen == 67 }
-    static var deletesAnyVersion: Bool { chosen == 68 }
-    static var asksFormerNamespace: Bool { chosen == 69 }
-    static var policyAges: Bool { chosen == 70 }
-    static var passesByPolicies: Bool { chosen == 71 }
-    static var importInheritsEnd: Bool { chosen == 72 }
-    static var keepsOldQuorum: Bool { chosen == 73 }
-    static var recallChangesVersion: Bool { chosen == 74 }
-    static var readsReplacedRows: Bool { chosen == 75 }
-    static var storingDropsPolicy: Bool { chosen == 76 }
-    static var forgetsByAnyWord: Bool { chosen == 80 }
-    static var purgesEveryNamespace: Bool { chosen == 81 }
-    static var takesFormerIDForPrefix: Bool { chosen == 82 }
-    static var forgetsSetLives: Bool { chosen == 83 }
-    static var summaryTakesLastScope: Bool { chosen == 84 }
-    static var listsIgnorePosition: Bool { chosen == 85 }
-    static var overwritesOthers: Bool { chosen == 86 }
-    static var sharesKeys: Bool { chosen == 87 }
-    static var anybodyChangesPolicies: Bool { chosen == 88 }
-    static var archiveLosesLinks: Bool { chosen == 89 }
-    static var unlinksEveryRelation: Bool { chosen == 90 }
-    static var messagesOverwrite: Bool { chosen == 91 }
-    static var appliesEndedKeys: Bool { chosen == 100 }
+    package static var snapshotLosesSessions: Bool { chosen == 27 }
+    package static var sessionsIgnoreClient: Bool { chosen == 28 }
+    package static var publishesUnsyncedSnapshot: Bool { chosen == 29 }
+    package static var reappliesAfterInstall: Bool { chosen == 31 }
+    package static var adoptsUninstalledSnapshot: Bool { chosen == 32 }
+    package static var appliesTwice: Bool { chosen == 34 }
+    package static var checkpointsUnsynced: Bool { chosen == 41 }
+    package static var forgetsVectorsOfInstall: Bool { chosen == 42 }
+    package static var filtersAfterCut: Bool { chosen == 43 }
+    package static var executesDecidedAgain: Bool { chosen == 45 }
+    package static var passesOverNewCommands: Bool { chosen == 47 }
+    package static var collectsByOneClock: Bool { chosen == 62 }
+    package static var oneClockMovesTime: Bool { chosen == 63 }
+    package static var recallShortens: Bool { chosen == 64 }
+    package static var agesWhileWaiting: Bool { chosen == 67 }
+    package static var deletesAnyVersion: Bool { chosen == 68 }
+    package static var asksFormerNamespace: Bool { chosen == 69 }
+    package static var policyAges: Bool { chosen == 70 }
+    package static var passesByPolicies: Bool { chosen == 71 }
+    package static var importInheritsEnd: Bool { chosen == 72 }
+    package static var keepsOldQuorum: Bool { chosen == 73 }
+    package static var recallChangesVersion: Bool { chosen == 74 }
+    package static var readsReplacedRows: Bool { chosen == 75 }
+    package static var storingDropsPolicy: Bool { chosen == 76 }
+    package static var forgetsByAnyWord: Bool { chosen == 80 }
+    package static var purgesEveryNamespace: Bool { chosen == 81 }
+    package static var takesFormerIDForPrefix: Bool { chosen == 82 }
+    package static var forgetsSetLives: Bool { chosen == 83 }
+    package static var summaryTakesLastScope: Bool { chosen == 84 }
+    package static var listsIgnorePosition: Bool { chosen == 85 }
+    package static var overwritesOthers: Bool { chosen == 86 }
+    package static var sharesKeys: Bool { chosen == 87 }
+    package static var anybodyChangesPolicies: Bool { chosen == 88 }
+    package static var archiveLosesLinks: Bool { chosen == 89 }
+    package static var unlinksEveryRelation: Bool { chosen == 90 }
+    package static var messagesOverwrite: Bool { chosen == 91 }
+    package static var appliesEndedKeys: Bool { chosen == 100 }
     public static var readsWithEndedKeys: Bool { chosen == 101 }
-    static var forgetsRevocations: Bool { chosen == 102 }
+    package static var forgetsRevocations: Bool { chosen == 102 }
     public static var refusesNewKeys: Bool { chosen == 103 }
-    static var grantsByPrefix: Bool { chosen == 104 }
-    static var linksIgnoreKeys: Bool { chosen == 105 }
-    static var staysAttested: Bool { chosen == 106 }
-    static var believesSignatures: Bool { chosen == 107 }
-    static var readsMissOpenTransaction: Bool { chosen == 110 }
-    static var checkpointsOpenEntries: Bool { chosen == 111 }
-    static var dropsAnsweredEntries: Bool { chosen == 112 }
-    static var recallKeepsDroppedVectors: Bool { chosen == 113 }
-    static var recallMissesPassages: Bool { chosen == 114 }
-    static var forgetsModelChoice: Bool { chosen == 115 }
-    static var recallMissesMove: Bool { chosen == 116 }
-    static var recallMissesTouch: Bool { chosen == 117 }
-    static var recallMissesDescendants: Bool { chosen == 118 }
-    static var recallMissesWords: Bool { chosen == 119 }
+    package static var grantsByPrefix: Bool { chosen == 104 }
+    package static var linksIgnoreKeys: Bool { chosen == 105 }
+    package static var staysAttested: Bool { chosen == 106 }
+    package static var believesSignatures: Bool { chosen == 107 }
+    package static var readsMissOpenTransaction: Bool { chosen == 110 }
+    package static var checkpointsOpenEntries: Bool { chosen == 111 }
+    package static var dropsAnsweredEntries: Bool { chosen == 112 }
+    package static var recallKeepsDroppedVectors: Bool { chosen == 113 }
+    package static var recallMissesPassages: Bool { chosen == 114 }
+    package static var forgetsModelChoice: Bool { chosen == 115 }
+    package static var recallMissesMove: Bool { chosen == 116 }
+    package static var recallMissesTouch: Bool { chosen == 117 }
+    package static var recallMissesDescendants: Bool { chosen == 118 }
+    package static var recallMissesWords: Bool { chosen == 119 }
     public static var resumesAfterEntry: Bool { chosen == 120 }
     public static var progressOvertakesChanges: Bool { chosen == 121 }
     public static var listPositionLags: Bool { chosen == 122 }
     public static var watchesWithoutBarrier: Bool { chosen == 123 }
-    static var guardIgnoresToken: Bool { chosen == 124 }
-    static var releaseIgnoresToken: Bool { chosen == 125 }
-    static var renewalKeepsAge: Bool { chosen == 126 }
-    static var tokensFollowClock: Bool { chosen == 127 }
-    static var pagesSkipVersion: Bool { chosen == 128 }
-    static var revivesLastText: Bool { chosen == 129 }
-    static var versionsNameAuthor: Bool { chosen == 130 }
-    static var erasureKeepsOutcomes: Bool { chosen == 131 }
+    package static var guardIgnoresToken: Bool { chosen == 124 }
+    package static var releaseIgnoresToken: Bool { chosen == 125 }
+    package static var renewalKeepsAge: Bool { chosen == 126 }
+    package static var tokensFollowClock: Bool { chosen == 127 }
+    package static var pagesSkipVersion: Bool { chosen == 128 }
+    package static var revivesLastText: Bool { chosen == 129 }
+    package static var versionsNameAuthor: Bool { chosen == 130 }
+    package static var erasureKeepsOutcomes: Bool { chosen == 131 }
     public static var erasureKeepsLog: Bool { chosen == 132 }
     public static var erasureNeedsMajority: Bool { chosen == 133 }
-    static var keepsHalfOfWrite: Bool { chosen == 134 }
-    static var recordConditionIgnoresVersion: Bool { chosen == 135 }
+    package static var keepsHalfOfWrite: Bool { chosen == 134 }
+    package static var recordConditionIgnoresVersion: Bool { chosen == 135 }
     public static var tearsRecordReads: Bool { chosen == 136 }
-    static var searchMissesNewText: Bool { chosen == 137 }
-    static var searchFindsUnindexedOldText: Bool { chosen == 138 }
-    static var searchFindsIndexedOldText: Bool { chosen == 139 }
-    static var feedMissesGap: Bool { chosen == 142 }
-    static var feedKeepsMovedMemory: Bool { chosen == 144 }
-    static var feedIgnoresGrants: Bool { chosen == 145 }
-    static var checksOwnerAtDoorOnly: Bool { chosen == 150 }
+    package static var searchMissesNewText: Bool { chosen == 137 }
+    package static var searchFindsUnindexedOldText: Bool { chosen == 138 }
+    package static var searchFindsIndexedOldText: Bool { chosen == 139 }
+    package static var feedMissesGap: Bool { chosen == 142 }
+    package static var feedKeepsMovedMemory: Bool { chosen == 144 }
+    package static var feedIgnoresGrants: Bool { chosen == 145 }
+    package static var checksOwnerAtDoorOnly: Bool { chosen == 150 }
     public static var activatesBeforeRelease: Bool { chosen == 151 }
-    static var releasesAfterAbort: Bool { chosen == 152 }
+    package static var releasesAfterAbort: Bool { chosen == 152 }
     public static var dropsSealedCopy: Bool { chosen == 153 }
-    static var takesPagesAfterSeal: Bool { chosen == 154 }
+    package static var takesPagesAfterSeal: Bool { chosen == 154 }
     public static var ignoresPageCount: Bool { chosen == 155 }
-    static var revivesAbortedMove: Bool { chosen == 156 }
-    static var leavesOutcomesBehind: Bool { chosen == 157 }
-    static var keepsFrozenRefusal: Bool { chosen == 158 }
-    static var restartsVersions: Bool { chosen == 159 }
+    package static var revivesAbortedMove: Bool { chosen == 156 }
+    package static var leavesOutcomesBehind: Bool { chosen == 157 }
+    package static var keepsFrozenRefusal: Bool { chosen == 158 }
+    package static var restartsVersions: Bool { chosen == 159 }
     public static var ignoresEpochs: Bool { chosen == 160 }
     public static var forwardsAllRights: Bool { chosen == 161 }
-    static var hidesDepartures: Bool { chosen == 162 }
-    static var forgetsTable: Bool { chosen == 163 }
-    static var collectsStagedRows: Bool { chosen == 164 }
-    static var reportsDeparturesAsDeletions: Bool { chosen == 165 }
-    static var leavesEventsBehind: Bool { chosen == 166 }
+    package static var hidesDepartures: Bool { chosen == 162 }
+    package static var forgetsTable: Bool { chosen == 163 }
+    package static var collectsStagedRows: Bool { chosen == 164 }
+    package static var reportsDeparturesAsDeletions: Bool { chosen == 165 }
+    package static var leavesEventsBehind: Bool { chosen == 166 }
     public static var hidesPendingShards: Bool { chosen == 167 }
     public static var trustsIndex: Bool { chosen == 168 }
     public static var locatesOnAllShards: Bool { chosen == 169 }
-    static var keepsAbortedCopy: Bool { chosen == 170 }
+    package static var keepsAbortedCopy: Bool { chosen == 170 }
+}
+
+extension ApplyContext {
+    /// M32: writes a log position without the entries that lead to it.
+    package func adopt(index: UInt64, term: UInt64) throws(StoreError) {
+        meta.applied.index = index
+        meta.applied.term = term
+        try database.statement("BEGIN IMMEDIATE").run()
+        // A node that had applied almost nothing would otherwise stop at the first command that needs the newer tables.
+        try migrate(toLevel: FeatureLevel.max)
+        try meta.write(statements.updateMeta)
+        try database.statement("COMMIT").run()
+    }
 }
