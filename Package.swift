@@ -229,7 +229,8 @@ let commandLine: [Target] = [
         name: "mneme",
         dependencies: [
             "BackupFormat", "Benchmarks", "CAllocator", "Client", "ClusterTools", "Doctor", "Drills", "Embedding",
-            "Failpoint", "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "Mining", "MnemeCrypto",
+            "Failpoint", "Federation", "Import", "JSON", "LegacyCLI", "LegacySync", "MCP", "MCPRelay", "Mining",
+            "MnemeCrypto",
             "ModelHub", "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry",
             "Server", "Store", "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser,
             logging,
@@ -358,7 +359,7 @@ let tests: [Target] = [
     .testTarget(
         name: "FederationTests",
         dependencies: [
-            "Federation", "HTTPServer", "JSON", "LegacyPeer", "MnemeHTTPClient", "Operations", "Store",
+            "Federation", "HTTPServer", "JSON", "LegacyPeer", "LegacySync", "MnemeHTTPClient", "Operations", "Store",
             "TestSupport", "TLS", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "FleetTests", dependencies: ["Fleet", "HTTPServer", "Operations", "TestSupport", nioPosix]),
@@ -398,7 +399,8 @@ let tests: [Target] = [
     .testTarget(
         name: "RaftTests",
         dependencies: [
-            "ClusterTools", "Posix", "Raft", "RaftCore", "RaftTCP", "Simulator", "TLS", logging, nioCore, nioPosix,
+            "ClusterTools", "Posix", "Raft", "RaftCore", "RaftTCP", "Simulator", "TextFormats", "TLS", logging, nioCore,
+            nioPosix,
         ]),
     .testTarget(name: "ReportTests", dependencies: ["HistoryCheckers", "JSON", "Report"]),
     .testTarget(
@@ -465,11 +467,12 @@ let package = Package(
 )
 
 // SwiftPM recompiles a module only after a change in a direct dependency. One that sees a type through a re-export would
-// keep its old layout, and crash.
+// keep its old layout, and crash. The linter requires each `@_exported import` here. A module comes before those that it
+// exports.
 let reexports: KeyValuePairs = [
-    "MnemeClient": "Client", "Client": "MnemeHTTPClient", "Raft": "RaftCore", "Federation": "LegacySync",
-    "Operations": "Service", "Operations": "Store", "Store": "StateMachine", "StateMachine": "MnemeCrypto",
-    "StateMachine": "TextFormats",
+    "MnemeClient": "Client", "MnemeClient": "JSON", "Client": "MnemeHTTPClient", "Raft": "RaftCore",
+    "RaftCore": "Randomness", "Operations": "Service", "Operations": "Store", "Store": "StateMachine",
+    "StateMachine": "MnemeCrypto", "StateMachine": "TextFormats",
 ]
 for target in package.targets {
     for (module, exported) in reexports {

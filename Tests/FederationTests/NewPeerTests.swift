@@ -1,4 +1,5 @@
 import Foundation
+import LegacySync
 import Logging
 import NIOPosix
 import Synchronization

@@ -1,3 +1,4 @@
+import LegacySync
 import NIOPosix
 import Store
 import Testing

@@ -1,6 +1,7 @@
 import Raft
 import RaftTCP
 import Testing
+import TextFormats
 
 @testable import Server
 

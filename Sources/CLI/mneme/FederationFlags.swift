@@ -1,6 +1,7 @@
 import ArgumentParser
 import Federation
 import Foundation
+import LegacySync
 
 /// The flags of `mneme serve` for federation with v0.6.3 peers. They have the same names as in v0.6.3.
 struct FederationFlags: ParsableArguments {

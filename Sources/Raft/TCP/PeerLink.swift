@@ -4,6 +4,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import TLS
+import TextFormats
 
 /// The outbound connection to one peer. It dials, performs the handshake, sends messages and redials with backoff.
 ///

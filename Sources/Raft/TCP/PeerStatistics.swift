@@ -1,4 +1,5 @@
 import Raft
+import TextFormats
 
 /// Connection state and traffic counters for one peer since the transport started.
 public struct PeerStatistics: Hashable, Sendable {

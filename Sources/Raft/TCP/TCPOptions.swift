@@ -1,4 +1,5 @@
 import Raft
+import TextFormats
 
 /// The limits and timeouts of the TCP transport. They cannot be changed while it is running.
 public struct TCPOptions: Hashable, Sendable {

@@ -2,6 +2,7 @@ import Logging
 import NIOCore
 import Raft
 import Synchronization
+import TextFormats
 
 /// Sends Raft messages over TCP, with one connection per peer and direction, all on the core's event loop.
 ///

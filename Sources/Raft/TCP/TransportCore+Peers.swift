@@ -1,5 +1,6 @@
 import NIOCore
 import Raft
+import TextFormats
 
 /// Maintains the links to configured peers, to nodes that announced themselves, and to nodes that are leaving.
 ///

@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import TLS
+import TextFormats
 
 /// The state of `TCPTransport`: the listening socket and the outbound and inbound connections.
 ///

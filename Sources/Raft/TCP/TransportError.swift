@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import TextFormats
 
 /// The reason why the transport could not start. The messages include advice for the operator.
 public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,3 +1,4 @@
+import LegacySync
 import Logging
 import MnemeHTTPClient
 import NIOCore

@@ -1,3 +1,4 @@
+import LegacySync
 import Operations
 
 /// The federation settings of `mneme serve`: the peers, the write quorum and the pull interval.

@@ -1,5 +1,6 @@
 import RaftTCP
 import Testing
+import TextFormats
 
 /// Parsing of peer addresses.
 @Suite("Peer addresses")

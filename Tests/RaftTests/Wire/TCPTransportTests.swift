@@ -4,6 +4,7 @@ import NIOPosix
 import Raft
 import RaftTCP
 import Testing
+import TextFormats
 
 /// One transport with a record of the messages and events that it received.
 struct WireNode {

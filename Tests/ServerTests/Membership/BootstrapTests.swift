@@ -3,6 +3,7 @@ import Logging
 import Raft
 import RaftTCP
 import Testing
+import TextFormats
 
 @testable import Server
 

@@ -1,5 +1,6 @@
 import Raft
 import RaftTCP
+import TextFormats
 
 /// The flags of `mneme serve` that identify this node and configure its listeners. Omitted flags are nil.
 ///

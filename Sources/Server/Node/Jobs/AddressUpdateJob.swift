@@ -2,6 +2,7 @@ import Logging
 import Raft
 import RaftTCP
 import Service
+import TextFormats
 
 /// Updates the replicated configuration when a member comes back at a different address.
 ///

@@ -1,3 +1,0 @@
-// Re-exports `LegacySync`, because `FederationOptions` exposes its `PeerURL`.
-
-@_exported import LegacySync
