@@ -98,6 +98,8 @@ FNR == 1 {
         report("sleep", FNR, "wait for the event with a deadline instead of sleeping")
     if (code ~ /(fatalError|preconditionFailure|assertionFailure)\(\)/) report("silent-crash", FNR, "a crash says why")
     if (code ~ /(^|[^A-Za-z])precondition\(.*\)[ \t]*$/ && code !~ /"/) report("silent-crash", FNR, "precondition without a message")
+    if (code ~ /#(expect|require)\([^{]*&&/) report("joined-assertions", FNR, "write one assertion on a line")
+    if (code ~ /(^|[ \t])(let|var) \([A-Za-z0-9_, ]*\) = \(/) report("joined-declarations", FNR, "write one declaration on a line")
     # The proof stands directly above, beside, or as the first line of the body.
     if (unproven && raw !~ /^[ \t]*\/\//) report("unchecked", unproven, "@unchecked Sendable and nonisolated(unsafe) need a comment beside them that proves them")
     unproven = code ~ /(@unchecked Sendable|nonisolated\(unsafe\))/ && !commented(raw) ? FNR : 0
