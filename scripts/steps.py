@@ -109,7 +109,9 @@ STEPS = [
         "approvals,backup,claims,expiry,keys,leased-reads,lives,policies,rights,rules,sessions,signatures"),
     Step("meaning", f"{HARNESS} run --workload meaning --nodes 3 --rate 30 --seconds 10 --model {MODEL}"),
     Step("small-disks", f"{HARNESS} matrix --small-disks 96 --nodes 3 --rate 40 --workloads set --mixes disks"),
-    Step("small-disks-full", "unshare --mount python3 Tests/Integration/Recovery/full_disks.py", requires=NAMESPACES),
+    Step(
+        "small-disks-full", "unshare --mount python3 Tests/Integration/Recovery/full_disks.py", Load.EXCLUSIVE,
+        requires=NAMESPACES),
     Step("sabotage", f"scripts/packages debian etcd-server && {HARNESS} sabotage"),
     Step("chaos-tls", f"{HARNESS} run --tls --seconds 10"),
     Step("chaos-namespaces", f"{HARNESS} run --namespaces --seconds 10", requires=NAMESPACES),
