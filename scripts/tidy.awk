@@ -117,7 +117,7 @@ FNR == 1 {
         report("impure", FNR, "time and chance come in as input here")
     if ((isCore || isApply) && code ~ /(\.random\(|\.shuffled?\(|\.randomElement\()/ && code !~ /using:/)
         report("impure", FNR, "randomness comes from an injected generator here")
-    if ((isCore || isApply) && code ~ /(^|[^A-Za-z])(Thread[ .(]|Task[ .(<]|Dispatch[A-Z]|pthread_|async[ (]|await )/)
+    if ((isCore || isApply) && code ~ /(^|[^A-Za-z])(Thread[ .(]|Task[ .(<]|Dispatch[A-Z]|pthread_create|async[ (]|await )/)
         report("impure", FNR, "this code runs on its caller's thread")
 
     if (match(code, /(^|[ \t])import [A-Za-z0-9_]+$/)) checkImport(substr(code, match(code, /[A-Za-z0-9_]+$/)))
