@@ -3,6 +3,8 @@
 ///
 /// The number of tokens is limited, and no quote or NUL from the input reaches FTS5. FTS5 tokenizes each phrase as it
 /// does documents, so that `localhost:3000` matches as written.
+///
+/// A forget selects its memories with this query, so a change to what it matches needs a feature level.
 package enum WordQuery {
     /// The query used when no words remain. It matches no row.
     static let nothing = PhraseQuery(groups: [[""]])
