@@ -88,6 +88,29 @@ import Testing
         #expect(relations == ["related_to"])
     }
 
+    /// A v0.6.3 node that has decided the action meanwhile would make it pending again, and could run it twice.
+    @Test func `a full copy omits the undecided actions that a peer queued after it started`() async throws {
+        let fixture = try APIFixture()
+        func push(_ id: String, status: String = "pending", vote: String = "") async {
+            let body = """
+                {"sender_agent_id":"host:peer","memories":[],"pendings":[{"id":"\(id)","action_type":"delete",
+                "memory_id":"m","namespace":"ops","payload":{"id":"m"},"requested_by":"bob",
+                "requested_at":"2026-01-01T10:00:00+00:00","status":"\(status)","approvals":[\(vote)]}]}
+                """
+            #expect(await fixture.send("POST", "/api/v1/sync/push", json: body).json["pendings_applied"] == 1)
+        }
+        await push("before")
+        let start = try fixture.service.store.read { reader throws(StoreError) in
+            try reader.changes(after: 0, limit: 100).last
+        }
+        await push("before", vote: #"{"agent_id":"eve","approved_at":"2026-01-01T11:00:00+00:00"}"#)
+        await push("after")
+        await push("decided")
+        await push("decided", status: "rejected")
+        let items = try Self.fullCopy(of: fixture, through: start, isKnown: false)
+        expectSame(items.filter { $0.list == .pendings }.map(\.id), ["decided", "before"])
+    }
+
     static func fullCopy(of fixture: APIFixture, through: Int64, isKnown: Bool, acked: Int64 = 0) throws -> [PushItem] {
         var items: [PushItem] = []
         var next: FullCopyCursor? = FullCopyCursor(through: through, isKnown: isKnown, acked: acked, ackedAt: nil)

@@ -6,8 +6,8 @@ import Store
 /// The copy proceeds in stages, and its position is persisted as text so that a new leader can resume it. A new peer
 /// receives only rows that it can merge. A known peer also receives the removals that it missed.
 /// Changes made after the copy started are pushed from the change stream, which runs concurrently. The copy omits
-/// the links that other stores have made since then: their removals are not relayed and have no time, so a copy that
-/// arrived after a removal would undo it.
+/// the links and undecided actions that other stores have made since then. Their removals and decisions are not relayed,
+/// so a copy that arrived after one would undo it.
 struct FullCopyCursor: Hashable, Sendable {
     enum Stage: String, CaseIterable {
         case tombstones, archived, memories, links, standards, pendings
@@ -120,10 +120,17 @@ struct FullCopyCursor: Hashable, Sendable {
             return (items, at(.standards, [last.namespace]))
         case .pendings:
             let found = try reader.pendingActions(status: nil, limit: Self.pageMax, before: Int64(field(0)))
-            let items = found.filter(\.isSharedWithPeers).map { PushItem.pending($0, change) }
+            var items: [PushItem] = []
+            for action in found where try isCopied(action, reader) { items.append(.pending(action, change)) }
             guard found.count == Self.pageMax, let last = found.last else { return (items, nil) }
             return (items, at(.pendings, ["\(last.number)"]))
         }
+    }
+
+    private func isCopied(_ action: PendingAction, _ reader: StoreReader) throws(StoreError) -> Bool {
+        guard action.isSharedWithPeers else { return false }
+        guard action.isUndecided, action.number > Change.index(ofNumber: through) else { return true }
+        return try reader.lastOrigin(of: Change(number: through, kind: .queued, id: action.id)) == nil
     }
 
     private func standardItems(_ binding: StandardBinding, _ reader: StoreReader) throws(StoreError) -> [PushItem] {
