@@ -61,9 +61,9 @@ import struct RaftCore.SplitMix64
         let page = String(repeating: "sea ", count: 700)
         for id in Self.ids { try test.apply(.store(storing(id, content: page, tier: .long))) }
         let database = try #require(test.store.writerForTests).database
-        let before = try database.files.size(database.path + "-wal")
+        let before = try test.store.files.size(database.path + "-wal")
         #expect(try test.apply(.touch(touching(Self.ids, at: 1))) == .touched(count: 8))
-        let pages = Int(try database.files.size(database.path + "-wal") - before) / Schema.pageBytes
+        let pages = Int(try test.store.files.size(database.path + "-wal") - before) / Schema.pageBytes
         #expect((1...3).contains(pages))
         #expect(try database.integer("SELECT access_key('a', 5)") == 0x292C << 47 | 5, "stored keys must not change")
     }

@@ -15,7 +15,10 @@ import Testing
         }
         let lost = try write("lost")
         for number in 0..<5 { _ = try write("k\(number)") }
-        #expect(test.store.evictions() == Evictions(outcomes: 1, lastOutcomeAgeSeconds: 0, changes: 0))
+        let evictions = test.store.evictions()
+        #expect(evictions.outcomes == 1)
+        #expect(evictions.lastOutcomeAgeSeconds == 0)
+        #expect(evictions.changes == 0)
         #expect(try write("lost") != lost)
 
         var change = CapacityCommand()

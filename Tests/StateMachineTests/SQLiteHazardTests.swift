@@ -97,8 +97,8 @@ import Testing
         var bytes = [UInt8](repeating: 0, count: 100)
         func read() -> Int32 { file.pointee.pMethods.pointee.xRead(file, &bytes, 100, Int64(offset)) }
         #expect(read() == SQLITE_OK)
-        #expect(try bytes == database.files.readChunk(database.path, atBytes: offset, count: 100))
-        try database.files.writeChunk(database.path, atBytes: offset, [~bytes[0]])
+        #expect(try bytes == test.store.files.readChunk(database.path, atBytes: offset, count: 100))
+        try test.store.files.writeChunk(database.path, atBytes: offset, [~bytes[0]])
         #expect(read() == StoreError.checksumMismatch)
     }
 }
