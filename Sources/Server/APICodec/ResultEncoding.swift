@@ -115,7 +115,7 @@ extension Memory {
     public var messageJSON: JSONValue {
         [
             "access_count": .integer(Int64(accessCount)), "created_at": .string(createdAt),
-            "from": metadataObject["agent_id"] ?? .null, "id": .string(id), "payload": .string(content),
+            "from": metadataObject[MetadataKey.author] ?? .null, "id": .string(id), "payload": .string(content),
             "priority": .integer(Int64(priority)), "read": .bool(accessCount > 0), "tier": .string(tier.name),
             "title": .string(title),
         ]

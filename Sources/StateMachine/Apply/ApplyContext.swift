@@ -195,7 +195,7 @@ package final class ApplyContext {
 
     private func execute(_ envelope: CommandEnvelope) throws(StoreError) -> [UInt8] {
         written.add(command: envelope.command)
-        // These two are not done on behalf of the caller.
+        // These run before the caller is set, so that their changes are not attributed to it.
         try expireOutcomes()
         try removeSubscriptionsOfInactiveKeys()
         entry.vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors

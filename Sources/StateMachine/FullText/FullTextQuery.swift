@@ -2,7 +2,8 @@
 // migrated (see `RowMigration.swift`). Every word is quoted, so that no input is parsed as syntax. `WordQuery` does the
 // same for the current index.
 //
-// This is the query sanitizer of ai-memory v0.6.3. No quote, operator or NUL from the input may reach FTS5.
+// This is the query sanitizer of ai-memory v0.6.3. No quote, operator or NUL from the input may reach FTS5. A forget
+// selects its memories with this query, so a change to what it matches needs a feature level.
 
 /// Checks whether a text contains anything searchable.
 public enum SearchText {

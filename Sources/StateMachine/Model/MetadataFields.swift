@@ -59,4 +59,14 @@ package struct MetadataFields: Hashable {
         merged[MetadataKey.author] = agent
         return JSONValue.object(merged).text
     }
+
+    /// Returns the incoming metadata with the existing `governance` policy, unless it has that key itself. A policy
+    /// must be removed explicitly, not as a side effect of storing the memory again.
+    static func keepingPolicy(of existing: String, in incoming: String) -> String {
+        guard let policy = object(existing)?[MetadataKey.governance], !policy.isNull else { return incoming }
+        var merged = object(incoming) ?? JSONObject()
+        guard merged[MetadataKey.governance] == nil else { return incoming }
+        merged[MetadataKey.governance] = policy
+        return JSONValue.object(merged).text
+    }
 }

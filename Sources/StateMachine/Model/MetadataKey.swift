@@ -3,51 +3,52 @@ import JSON
 /// The members of a memory's metadata that Mneme sets or interprets. They are stored formats, so none can be renamed.
 ///
 /// A level names the first feature level at which apply writes the member. A new member takes the prefix `mneme_`,
-/// which keeps it out of the comparison of facts.
-public enum MetadataKey {
+/// which keeps it out of the comparison of facts. `AgentCommand` has the members of an agent's registration.
+package enum MetadataKey {
     // MARK: From ai-memory v0.6.3, at every level
 
     /// The agent that first stored the memory.
     package static let author = "agent_id"
     /// The memory's visibility. It is `private` if this is absent.
-    static let scope = "scope"
+    package static let scope = "scope"
     /// The policy of a namespace's standard.
-    static let governance = "governance"
+    package static let governance = "governance"
     /// Marks a registered entity, with the value `entity`. Other values belong to the caller.
-    static let kind = "kind"
+    package static let kind = "kind"
     /// The ids of the memories that a summary replaced.
     package static let derivedFrom = "derived_from"
     /// The authors and writers of those memories.
-    static let sourceAuthors = "consolidated_from_agents"
+    package static let sourceAuthors = "consolidated_from_agents"
 
     // MARK: Written by apply
 
     /// The writer of the current text, if that is not the author. Level 4.
     package static let writer = "updated_by"
     /// The subject of a message whose title had to be made unique. Level 4.
-    static let messageTitle = "message_title"
+    package static let messageTitle = "message_title"
     /// A `MemorySignature`. Apply marks a verified one with a space after the metadata's JSON text. Level 5.
-    static let signature = MemorySignature.metadataKey
+    package static let signature = MemorySignature.metadataKey
     /// Keeps the date of a text across an update. It counts while its `at` equals `updated_at`. Level 13.
-    static let stated = "mneme_stated"
+    package static let stated = "mneme_stated"
     /// Marks a remembered text that a second writer has repeated, pinned or promoted. Level 14.
-    static let shared = "mneme_shared"
+    package static let shared = "mneme_shared"
 
-    // MARK: Written before the command is proposed, at any level
+    // MARK: Written outside apply, at any level
 
     /// The hash of the text from which the title was derived. It identifies such a title after an edit.
-    public static let derivedTitle = "derived_title"
+    package static let derivedTitle = "derived_title"
     /// The `source` of a memory, where v0.6.3 would reject it.
-    public static let originalSource = "original_source"
+    package static let originalSource = "original_source"
     /// The author that an import replaced with the importing agent.
-    static let importedAuthor = "imported_from_agent_id"
+    package static let importedAuthor = "imported_from_agent_id"
     /// The format from which `mneme mine` read the text.
-    static let minedFrom = "mined_from"
-    /// The conversation or note that has the text. Only the miner reads the other members with this prefix.
+    package static let minedFrom = "mined_from"
+    /// The conversation or note that has the text. Only the miner reads the other `mined_` members.
     package static let minedID = "mined_id"
 
     // MARK: Comparison of facts
 
+    /// Apply compares facts with this set, so a change to it needs a feature level.
     private static let reserved: Set = [
         author, scope, governance, derivedFrom, sourceAuthors, writer, messageTitle, derivedTitle, originalSource,
         importedAuthor,

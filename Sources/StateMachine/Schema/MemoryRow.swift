@@ -48,18 +48,6 @@ package enum TagsText {
     }
 }
 
-extension MetadataFields {
-    /// Returns the incoming metadata with the existing `governance` policy, unless it has that key itself. A policy
-    /// must be removed explicitly, not as a side effect of storing the memory again.
-    static func keepingPolicy(of existing: String, in incoming: String) -> String {
-        guard let policy = object(existing)?[MetadataKey.governance], !policy.isNull else { return incoming }
-        var merged = object(incoming) ?? JSONObject()
-        guard merged[MetadataKey.governance] == nil else { return incoming }
-        merged[MetadataKey.governance] = policy
-        return JSONValue.object(merged).text
-    }
-}
-
 extension String {
     /// Calls `body` with the UTF-8 bytes.
     package func withRawBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {

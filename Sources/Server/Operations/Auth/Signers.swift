@@ -60,8 +60,8 @@ extension Caller {
     /// clients send metadata back as they read it.
     func sanitized(_ metadata: JSONValue) -> JSONValue {
         guard var object = metadata.objectValue, !object.isEmpty else { return metadata }
-        object[MemorySignature.metadataKey] = nil
-        if permit != nil { for key in ["agent_id", "updated_by"] { object[key] = nil } }
+        object[MetadataKey.signature] = nil
+        if permit != nil { for key in [MetadataKey.author, MetadataKey.writer] { object[key] = nil } }
         return .object(object)
     }
 }

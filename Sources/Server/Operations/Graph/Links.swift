@@ -99,11 +99,11 @@ extension MemoryOperations {
         let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
         try check(Validation.aliases(aliases))
         var metadata = caller.sanitized(.object(metadata)).objectValue ?? metadata
-        metadata["kind"] = "entity"
+        metadata[MetadataKey.kind] = "entity"
         // Unlike a memory, an entity gets no anonymous author.
         if let agent = WrittenText.trimmed(caller.permit?.key.agentID ?? caller.claim ?? caller.name ?? "").nonEmpty {
             try check(Validation.agentID(agent), of: "agent_id")
-            if metadata["agent_id"] == nil { metadata["agent_id"] = .string(agent) }
+            if metadata[MetadataKey.author] == nil { metadata[MetadataKey.author] = .string(agent) }
         }
         try check(Validation.metadata(.object(metadata)))
         let now = now()

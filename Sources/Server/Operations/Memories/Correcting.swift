@@ -65,7 +65,7 @@ extension MemoryOperations {
         let agentID = try agentID(of: caller)
         var store = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
-            scope: old.metadataObject["scope"]?.stringValue, caller)
+            scope: old.metadataObject[MetadataKey.scope]?.stringValue, caller)
         // The old memory would be current again if it outlived its correction.
         if correction.tier == nil, let expiry = store.expiresAt {
             store.expiresAt = old.expiresAt.map { max($0, expiry) }

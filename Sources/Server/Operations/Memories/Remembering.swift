@@ -35,7 +35,7 @@ extension MemoryOperations {
         (input.namespace, input.source, input.tier) = (namespace, source, .long)
         let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))
         try check(input.validationError(at: now))
-        if let named = metadata["agent_id"], named != .string(agentID) {
+        if let named = metadata[MetadataKey.author], named != .string(agentID) {
             throw .invalid("metadata.agent_id is reserved for the writer; send agent_id, or use another member")
         }
         let store = input.command(

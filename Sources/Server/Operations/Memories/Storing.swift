@@ -57,7 +57,7 @@ extension MemoryOperations {
         let others = similar.map { Array($0.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
         let stored = StoredMemory(
             id: id, version: version, agentID: agentID, isNew: isNew,
-            authorID: isNew ? agentID : row?.metadataObject["agent_id"]?.stringValue, tier: row?.tier,
+            authorID: isNew ? agentID : row?.metadataObject[MetadataKey.author]?.stringValue, tier: row?.tier,
             similarIDs: others, quorum: committed.quorum)
         return committed.with(.done(stored))
     }
