@@ -129,12 +129,14 @@ final class TitleLookups: @unchecked Sendable {
         from directory: RowDirectory, load: ([String]) throws(StoreError) -> [NamespaceLookup]
     ) throws(StoreError) {
         var tokens = 0
-        let names = (0..<directory.namespaces.count).map { directory.namespaces[UInt32($0 + 1)] }
-            .filter { Self.preloadedRows.contains($0.rows) }.sorted { $0.last > $1.last }.prefix(Self.lookupsMax / 2)
-            .prefix { namespace in
-                directory.eachRow(ofNamespace: namespace.number) { tokens += $1.length ?? 0 }
-                return tokens <= Self.preloadedTokensMax
-            }.map(\.name)
+        let all = (0..<directory.namespaces.count).map { directory.namespaces[UInt32($0 + 1)] }
+        let small = all.filter { Self.preloadedRows.contains($0.rows) }.sorted { $0.last > $1.last }
+        var names: [String] = []
+        for namespace in small.prefix(Self.lookupsMax / 2) {
+            directory.eachRow(ofNamespace: namespace.number) { tokens += $1.length ?? 0 }
+            guard tokens <= Self.preloadedTokensMax else { break }
+            names.append(namespace.name)
+        }
         let keys: [Key] = names.map { Array($0.utf8) }
         let number = lock.withLock { _ in
             useCount += 1
