@@ -121,6 +121,16 @@ def test_a_temporary_store_ends_with_its_client_and_not_with_a_copy() -> None:
 
 
 def test_a_temporary_store_ends_with_a_killed_process() -> None:
-    program = "import mnemedb, os; db = mnemedb.temporary(); print(db.endpoints[0], flush=True); os._exit(0)"
-    endpoint = subprocess.check_output([sys.executable, "-c", program], text=True)
-    wait_until(lambda: not Path(endpoint.removeprefix("unix:")).parent.exists())
+    # The links make the removal slow enough for the node to notice that its files are missing.
+    program = """
+import mnemedb, os
+db = mnemedb.temporary()
+directory = os.path.dirname(db.endpoints[0].removeprefix("unix:"))
+for folder, _, _ in os.walk(directory):
+    for number in range(10_000):
+        os.link(f"{directory}/.temporary", f"{folder}/extra-{number}")
+print(directory, end="", flush=True)
+os._exit(0)
+"""
+    directory = Path(subprocess.check_output([sys.executable, "-c", program], text=True))
+    wait_until(lambda: not directory.exists())

@@ -95,9 +95,7 @@ public final class PersonalListener: Sendable {
             // A removed directory has lost its socket too, but must not cause a graceful shutdown.
             files.requireDirectory()
             if let owner, kill(owner, 0) != 0 {
-                // There is no caller to report a failure to.
-                try? FileManager.default.removeItem(atPath: directory)
-                ending.exitImmediately("the owner of the temporary store has ended")
+                ending.exitImmediately("the owner of the temporary store has ended", cleanUp: removeDirectory)
             }
             let count = vectorCount()
             let isEmbedding = count != lastCount
@@ -109,6 +107,14 @@ public final class PersonalListener: Sendable {
                 return state.isAskedToEnd || isIdle || socketInode != socket
             }
             if isOver { return ending.end(.stopped) }
+        }
+    }
+
+    /// Makes several attempts, because the node's other threads can still create and rename files.
+    private func removeDirectory() {
+        for _ in 0..<10 where access(directory, F_OK) == 0 {
+            // There is no caller to report a failure to.
+            try? FileManager.default.removeItem(atPath: directory)
         }
     }
 }

@@ -29,6 +29,8 @@ final class StopSignal: Sendable {
     private let state = Mutex(State())
     private let removed = Atomic<Bool>(false)
     private let stopping = Atomic<Bool>(false)
+    /// Held by the first caller of `exitImmediately` until the process ends.
+    private let exiting = Mutex(())
     private let logger: Logger
 
     /// Whether the cluster removed this node. The other members no longer respond to it.
@@ -43,12 +45,17 @@ final class StopSignal: Sendable {
 
     /// Exits immediately without a graceful shutdown, so that nothing more is served or acknowledged. A restart
     /// recovers from the disk.
-    /// - Parameter isFinal: Whether a restart cannot help. The exit code is then 78 instead of 70, for the supervisor.
-    func exitImmediately(_ reason: String, isFinal: Bool = false) -> Never {
-        logger.critical("stopping at once: \(reason)")
-        // Wait only briefly, because the other queues keep running meanwhile.
-        NodeOutput.drain(milliseconds: 500)
-        _exit(isFinal ? 78 : 70)
+    /// - Parameters:
+    ///   - isFinal: Whether a restart cannot help. The exit code is then 78 instead of 70, for the supervisor.
+    ///   - cleanUp: Runs to its end, even if it gives another thread a reason to exit.
+    func exitImmediately(_ reason: String, isFinal: Bool = false, cleanUp: () -> Void = {}) -> Never {
+        exiting.withLock { _ -> Never in
+            logger.critical("stopping at once: \(reason)")
+            // Wait only briefly, because the other queues keep running meanwhile.
+            NodeOutput.drain(milliseconds: 500)
+            cleanUp()
+            _exit(isFinal ? 78 : 70)
+        }
     }
 
     /// Requests a graceful shutdown. It can be called from any thread, and only the first call has an effect.
