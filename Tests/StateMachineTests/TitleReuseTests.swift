@@ -84,6 +84,7 @@ import Testing
         for order in Self.permutations([.row(old), .deletion("A"), .row(new)]) {
             let test = try Self.store()
             for message in order { try Self.push(test, [message], isFetched: isFetched) }
+            if !isFetched { try Self.push(test, [.row(new)], isFetched: true) }
             let stored = try #require(try test.memory("B"), "\(order)")
             #expect(try Self.live(test) == ["B token text B"])
             #expect(stored.tier == .mid && stored.priority == 1 && stored.expiresAt == time(5_000), "\(order)")
@@ -111,6 +112,8 @@ import Testing
             for order in Self.permutations([change, .row(new), .row(old)]) {
                 let test = try Self.store()
                 for message in [.row(old)] + order { try Self.push(test, [message]) }
+                // A pushed id may come from a bulk store, so only a pull shows that the peer has it.
+                try Self.push(test, [.row(new)], isFetched: true)
                 #expect(try Self.live(test) == expected, "\(order)")
             }
         }

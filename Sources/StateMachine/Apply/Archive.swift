@@ -29,7 +29,12 @@ extension ApplyContext {
         guard meta.has(.historyFixes), let row = try archivedRow(memory.id),
             !row.memory.namespace.hasSameBytes(as: memory.namespace)
         else { return nil }
-        try remove(.archive, key: [.text(memory.id)])
+        return try moveToNewID(row)
+    }
+
+    @discardableResult
+    func moveToNewID(_ row: ArchivedMemory) throws(StoreError) -> String {
+        try remove(.archive, key: [.text(row.memory.id)])
         return try copyToNewID(row)
     }
 

@@ -23,7 +23,10 @@ extension ApplyContext {
         try dropClaim(of: memory.id)
         // Add the tombstone first: its time must be later than the time at which the id was last brought back
         // (`PresenceTime`), which `cleanUpAfterRemoval` would delete.
-        if meta.has(.mergeAndAuthFixes), kind == .deleted { try addTombstone(memory.id) }
+        if meta.has(.mergeAndAuthFixes), kind == .deleted {
+            try addTombstone(memory.id)
+            try recordDeletedTexts([memory], of: memory.id)
+        }
         try cleanUpAfterRemoval(of: memory.id, in: memory.namespace)
         try record(
             kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory,

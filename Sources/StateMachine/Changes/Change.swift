@@ -109,6 +109,9 @@ public struct Change: Hashable, Sendable, Codable {
     /// The `detail` of a promotion that recalls caused, from feature level 9 on. It does not change the version.
     public static let promotedByRecall = "promoted by recall"
 
+    /// The `detail`s of a deletion that is repeated because a peer has written the memory since.
+    public static let laterTextArchived = "later text archived"
+    public static let laterTextRefused = "later text refused"
     /// The `detail` of a purge that removes only an earlier text of a live memory.
     public static let earlierText = "earlier_text"
     /// The origin of the removal of a link or standard together with its memory. Peers remove those themselves.

@@ -164,7 +164,7 @@ extension ApplyContext {
         let values: [Value] = [.text(id), .integer(Change.number(index: index))]
         if try hasTombstone(id) { return try update(.tombstones, values) }
         try insert(.tombstones, values)
-        try advancePresenceTime(of: id)
+        try advancePresenceTime(of: id, evenWithoutPeers: keepsDeletedTexts())
         changeCounters?.tombstones += 1
         guard let counters = changeCounters, counters.tombstones > ChangeLimits.tombstonesMax else { return }
         let oldest = try rows(
@@ -179,6 +179,7 @@ extension ApplyContext {
     func removeTombstone(_ id: String) throws(StoreError) {
         guard changeCounters != nil, try hasTombstone(id) else { return }
         try remove(.tombstones, key: [.text(id)])
+        try removeDeletedTexts(of: id)
         changeCounters?.tombstones -= 1
     }
 
@@ -230,6 +231,7 @@ extension ApplyContext {
                 try saveToArchive(claim, reason: ArchiveInfo.removedHolderReason, at: at)
             }
             try dropClaim(of: id)
+            if kind == .deleted { try recordDeletedTexts([removed], of: id) }
             if kind == .deleted || kind == .archived { try record(kind, id: id, detail: Change.otherID) }
         }
     }

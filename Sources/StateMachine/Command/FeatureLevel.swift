@@ -31,6 +31,8 @@ public enum FeatureLevel {
     public static let historyFixes: UInt16 = 13
     /// Level 14 adds the rules of `ApplyRule`: which texts are one fact, which of them is current, and how long it lives.
     public static let facts: UInt16 = 14
+    /// Level 15 corrects how rows from peers and imports are merged. `ApplyRule` lists its rules.
+    public static let mergeFixes: UInt16 = 15
     /// The highest level that this build supports.
-    public static let max = facts
+    public static let max = mergeFixes
 }

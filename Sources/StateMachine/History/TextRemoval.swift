@@ -209,13 +209,17 @@ extension ApplyContext {
 
     /// Returns the ids under which peers have a memory, or under which its removal has archived their texts.
     func mergedIDs(of id: String) throws(StoreError) -> [String] {
+        var reasons = [ArchiveInfo.removedHolderReason]
+        if meta.has(.pushedIDNeedsConfirmation) { reasons.append(ArchiveInfo.mergedReason) }
+        if meta.has(.laterTextSurvivesDeletion) { reasons.append(ArchiveInfo.laterTextReason) }
         var ids = try otherIDs(of: id)
         let last = try lastState(of: id)
         for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
-            ids += try rows(
-                "SELECT id FROM archive WHERE namespace = ?1 AND title = ?2 AND archive_reason = ?3 ORDER BY id",
-                [.text(namespace), .text(title), .text(ArchiveInfo.removedHolderReason)]
-            ) { $0.text(0) }
+            let archived = try rows(
+                "SELECT id, archive_reason FROM archive WHERE namespace = ?1 AND title = ?2 ORDER BY id",
+                [.text(namespace), .text(title)]
+            ) { (id: $0.text(0), reason: $0.text(1)) }
+            ids += archived.filter { reasons.contains($0.reason) }.map(\.id)
         }
         var found: [String] = []
         for other in ids where other != id && !found.contains(other) {
@@ -250,6 +254,8 @@ extension ApplyContext {
         let isDeleted = try hasTombstone(id)
         guard live != nil || !archived.isEmpty || place != nil || isMentioned != nil || isDeleted else { return false }
         let last = try lastState(of: id)
+        // A peer can have any version, and a change of its priority there must not bring that text back.
+        if last != nil, try keepsDeletedTexts() { try recordDeletedTexts(knownVersions(of: id), of: id) }
         if let live { try remove(live) }
         // Erase the requests before a purge drops the titles by which they are found.
         for archivedID in archived {

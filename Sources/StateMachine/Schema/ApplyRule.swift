@@ -29,4 +29,13 @@ extension ApplyRule {
     static let historyKeepsReplacedArchive = facts
     /// A Mneme store's change of a standard is ignored if a later one is known. See `StandardTimes.swift`.
     package static let laterStandardWins = facts
+
+    /// A different text that a peer wrote under a deleted id is kept. See `DeletedTexts.swift`.
+    static let laterTextSurvivesDeletion = mergeFixes
+    /// A merged id that only a push by v0.6.3 has named does not become live until a peer sends it again.
+    static let pushedIDNeedsConfirmation = mergeFixes
+    /// An import ends a link that is still valid here.
+    static let importEndsLink = mergeFixes
+    /// An import does not merge two ids whose titles differ in Unicode composition.
+    static let importKeepsTitlesApart = mergeFixes
 }

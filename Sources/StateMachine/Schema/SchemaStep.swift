@@ -17,6 +17,7 @@ package enum SchemaStep: Int64, CaseIterable {
     case fleet = 20
     case historyFixes = 22
     case facts = 24
+    case mergeFixes = 26
 
     /// The feature level, the tables that it adds, and the statements that create them.
     var definition: (level: UInt16, tables: [Table], statements: [String]) {
@@ -34,6 +35,7 @@ package enum SchemaStep: Int64, CaseIterable {
         case .fleet: (FeatureLevel.fleet, Table.ofLevel12, Table.level12Definitions)
         case .historyFixes: (FeatureLevel.historyFixes, Table.ofLevel13, Table.level13Definitions)
         case .facts: (FeatureLevel.facts, [.accesses], [AccessCounts.definition])
+        case .mergeFixes: (FeatureLevel.mergeFixes, [.deletedTexts], Table.deletedTextDefinitions)
         }
     }
 }

@@ -71,7 +71,21 @@ extension ApplyContext {
         }
         // A self-link can only result from two memories that were merged into one, so drop it.
         guard !link.key.sourceID.hasSameBytes(as: link.key.targetID) else { return }
-        if try linkIfAbsent(link, at: at) { report.links += 1 }
+        if try linkIfAbsent(link, at: at) { report.links += 1 } else { try importEnd(of: link, &report) }
+    }
+
+    /// Ends a link that has no end here, unless it began after the imported end.
+    private func importEnd(of link: ImportedLink, _ report: inout ImportReport) throws(StoreError) {
+        guard meta.has(.importEndsLink), let end = link.validUntil, let own = try validity(of: link.key),
+            own.validUntil == nil, Timestamp.isLater(end, than: own.validFrom ?? own.createdAt)
+        else { return }
+        let invalidation = InvalidateCommand(key: link.key, validUntil: end)
+        let name = "link \(link.key.sourceID) -> \(link.key.targetID)"
+        guard try authorize(.invalidate(invalidation)) == nil else {
+            return report.errors.add("\(name): it stays valid, because a policy does not allow you to end it")
+        }
+        _ = try invalidate(invalidation)
+        report.notes.add("ended \(name) at \(end)")
     }
 
     /// Imports aliases, archive rows and standards. Existing rows stay unchanged, so that the import is idempotent.

@@ -52,7 +52,12 @@ extension ApplyContext {
     ) throws(StoreError) {
         var memory = memory
         memory.namespace = try storedSpelling(memory.namespace)
-        let sameTitle = try self.memory(equivalentTo: memory.namespace, memory.title)
+        var sameTitle = try self.memory(equivalentTo: memory.namespace, memory.title)
+        if meta.has(.importKeepsTitlesApart), let other = sameTitle?.memory, !other.id.hasSameBytes(as: memory.id),
+            !other.title.hasSameBytes(as: memory.title)
+        {
+            sameTitle = nil
+        }
         var found = sameTitle
         // The memory may have been renamed locally since the export.
         if found == nil { found = try self.memory(id: memory.id) }

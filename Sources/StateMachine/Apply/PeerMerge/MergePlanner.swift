@@ -9,7 +9,7 @@ package struct MergePlanner {
     package enum Step {
         case ignore
         case insert
-        /// The id is deleted here.
+        /// The id is deleted here. `DeletedTexts.swift` decides whether its text is kept.
         case rejectDeleted
         /// The id is archived here, and the row is no newer.
         case rejectArchived(ArchiveInfo)
@@ -80,8 +80,7 @@ package struct MergePlanner {
         }
         if let holder { return .mergeInto(holder) }
         // An expired row would be collected at once, and come back with the next catch-up.
-        let isExpired = incoming.expiresAt.map { !Timestamp.isLater($0, than: now) } ?? false
-        return isExpired ? .ignore : .insert
+        return incoming.isExpired(at: now) ? .ignore : .insert
     }
 
     /// - Parameter holder: another memory that has the row's title.

@@ -35,12 +35,19 @@ struct PeerMerge {
         let planner = MergePlanner(database: database, now: command.at, isFirstHand: isFirstHand)
         var outdated: [Memory] = []
         for row in rows {
-            if isFirstHand, try context.isStoredAgain(row) { try context.revive(row.id) }
+            if isFirstHand, try context.isStoredAgain(row) {
+                try context.detachArchivedText(ofDeleted: row.id)
+                try context.revive(row.id)
+            }
             try context.freeTitle(row.namespace, row.title, at: command.at, sparing: [row.id])
             try context.recordVersionOwner(row.versionFingerprint, id: row.id, isFirstHand: isFirstHand)
-            let step = try planner.step(for: row)
+            var step = try planner.step(for: row)
+            if case .rejectDeleted = step {
+                guard try context.mergeDeleted(row, at: command.at, &report) else { continue }
+                step = try planner.step(for: row)
+            }
             switch step {
-            case .rejectDeleted, .rejectArchived, .rejectArchivedCopy, .rejectLateRestore: report.noop += 1
+            case .rejectArchived, .rejectArchivedCopy, .rejectLateRestore: report.noop += 1
             default: report.applied += 1
             }
             // Defer this row: a later row of the page may show that the local version is a copy and this title is
@@ -77,13 +84,13 @@ struct PeerMerge {
             try context.dropClaim(of: memory.id)
             try context.recordVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
             try write(memory, over: live, origin: Change.correction)
-            try resendState(.stored, incoming)
-        case .rejectDeleted: try resendState(.deleted, incoming)
-        case .rejectArchived(let info): if isFetched, info.shouldResend { try resendState(.archived, incoming) }
+            try context.resendState(.stored, incoming)
+        case .rejectDeleted: try context.resendState(.deleted, incoming)
+        case .rejectArchived(let info): if isFetched, info.shouldResend { try context.resendState(.archived, incoming) }
         // The memory expired here and the peer has overwritten its text, so the peer has nothing to archive.
-        case .rejectArchivedCopy(let info) where info.isExpired: try resendState(.deleted, incoming)
-        case .rejectArchivedCopy, .rejectLateRestore: try resendArchiving(of: incoming)
-        case .rejectOutdatedTitle: if isFetched { try resendState(.stored, incoming) }
+        case .rejectArchivedCopy(let info) where info.isExpired: try context.resendState(.deleted, incoming)
+        case .rejectArchivedCopy, .rejectLateRestore: try context.resendArchiving(of: incoming)
+        case .rejectOutdatedTitle: if isFetched { try context.resendState(.stored, incoming) }
         }
     }
 
@@ -175,7 +182,7 @@ struct PeerMerge {
         try context.dropClaim(of: id)
         guard let holderID, let holder = try context.memory(id: holderID) else { return }
         try writeMerged(database.unmerged(holder.memory), over: holder)
-        try resend(holderID)
+        try context.resend(holderID)
     }
 
     /// Writes the newest row of a live id, with the text of a merged id where that is newer.
@@ -237,9 +244,22 @@ struct PeerMerge {
                 if isLive, try context.memory(id: claim.id)?.memory.hasSameTitle(as: claim) == true { continue }
                 if !isLive { try context.removeOtherID(claim.id) }
                 try context.dropClaim(of: claim.id)
-                try execute(planner.step(for: claim), claim)
+                if !isLive, try needsConfirmation(claim) {
+                    try context.saveToArchive(claim, reason: ArchiveInfo.mergedReason, at: command.at)
+                } else {
+                    try execute(planner.step(for: claim), claim)
+                }
             }
         }
+    }
+
+    /// Whether a merged id may exist in no store. A bulk store of v0.6.3 pushes each row under a new id, even if it has
+    /// stored the text under an old one. If a peer does have the id, the next pull brings it.
+    private func needsConfirmation(_ claim: Memory) throws(StoreError) -> Bool {
+        guard database.has(.pushedIDNeedsConfirmation), context.isFederated, claim.isAsCreated,
+            !command.memories.contains(where: { $0.memory.id.hasSameBytes(as: claim.id) })
+        else { return false }
+        return try database.versionOwner(claim.versionFingerprint)?.isFirstHand != false
     }
 
     /// Follows waiting renames from holder to holder.
@@ -271,8 +291,9 @@ struct PeerMerge {
         let isOverruled = command.storeID != nil && known.map { $0 > time ?? .min } ?? false
         if isOverruled {
             report.noop += 1
-            return try resend(id)
+            return try context.resend(id)
         }
+        let unshown = try [database.claim(of: id), context.archivedRow(id)?.memory].compactMap(\.self)
         if let live = try context.memory(id: id) {
             try archiveIfWritten(live.memory, after: time)
             try detachMergedIDs(live.memory)
@@ -285,6 +306,7 @@ struct PeerMerge {
         } else {
             try context.mergeDeletionOfAbsent(id, &report)
         }
+        if !wasDeleted, try context.hasTombstone(id) { try context.recordDeletedTexts(unshown, of: id) }
         if let time, !wasDeleted {
             try context.setPresenceTime(PresenceTime(id: id, nanoseconds: time))
         } else if let known, wasDeleted, isFirstHand {
@@ -307,9 +329,14 @@ struct PeerMerge {
     private mutating func mergeArchiving(_ id: String, at time: Int64?) throws(StoreError) {
         if let live = try context.memory(id: id) {
             let own = try database.unmerged(live.memory)
-            if let time, let written = Timestamp.parse(own.updatedAt), written > time { return try resend(id) }
+            if let time, let written = Timestamp.parse(own.updatedAt), written > time { return try context.resend(id) }
+            // After a bulk store, the sender has archived the text that a merged id brought. If its pushes were
+            // reordered instead, it has archived the earlier text, so both are kept.
+            let shown = try database.mergedClaims(in: own).first { $0.updatedAt == live.memory.updatedAt }
+            let isBulkStored = try shown.map(needsConfirmation) ?? false
+            if isBulkStored { try context.saveToArchive(own, reason: ArchiveInfo.peerReason, at: command.at) }
             try detachMergedIDs(live.memory)
-            try archive(live, as: own, reason: ArchiveInfo.peerReason)
+            try archive(live, as: isBulkStored ? live.memory : own, reason: ArchiveInfo.peerReason)
         } else {
             let claim = try database.claim(of: id)
             guard try removeMergedID(id) else {
@@ -353,43 +380,5 @@ struct PeerMerge {
         try context.saveToArchive(own, reason: reason, at: command.at)
         try context.archiveLinks(of: own.id)
         try context.remove(live, as: .archived, isArchived: true)
-    }
-
-    // MARK: Corrections
-
-    /// Makes the peers archive a row that holds a copied or outdated text under an id that is archived here.
-    private func resendArchiving(of copy: Memory) throws(StoreError) {
-        if let archived = try context.archivedRow(copy.id) {
-            // Stores that took the copy accept only an archiving that is no earlier.
-            let at = Timestamp.latest(archived.archivedAt, copy.updatedAt)
-            try context.update(.archive, ArchivedMemory.values(archived.memory, at: at, reason: archived.reason))
-        }
-        try resendState(.archived, copy)
-    }
-
-    /// Sends the state of an id to the peers again, because one of them has an outdated row of it. A v0.6.3 node merges
-    /// the current holder of the title into that row, so the holder is sent again too.
-    private func resendState(_ kind: ChangeKind, _ outdated: Memory) throws(StoreError) {
-        if kind == .stored {
-            try resend(outdated.id, detail: Change.renamed)
-        } else {
-            try record(kind, id: outdated.id, origin: nil)
-        }
-        guard let holder = try database.titleHolder(for: outdated)?.memory, !holder.id.hasSameBytes(as: outdated.id)
-        else { return }
-        try resend(holder.id)
-    }
-
-    private func resend(_ id: String, detail: String? = nil) throws(StoreError) {
-        guard let memory = try context.memory(id: id)?.memory else { return }
-        try record(.stored, id: id, namespace: memory.namespace, detail: detail, origin: Change.correction)
-    }
-
-    private func record(
-        _ kind: ChangeKind, id: String, namespace: String? = nil, detail: String? = nil, origin: String?
-    ) throws(StoreError) {
-        try context.with(\.origin, origin) { () throws(StoreError) in
-            try context.record(kind, id: id, other: namespace, detail: detail)
-        }
     }
 }

@@ -43,9 +43,9 @@ extension ApplyContext {
 
     /// Records that the id is deleted or revived now. The new time always exceeds the previous one, even if clocks are
     /// wrong.
-    func advancePresenceTime(of id: String) throws(StoreError) {
+    func advancePresenceTime(of id: String, evenWithoutPeers: Bool = false) throws(StoreError) {
         let previous = try database.presenceTime(of: id)
-        guard isFederated || previous != nil else { return }
+        guard isFederated || evenWithoutPeers || previous != nil else { return }
         let next = max(entry.time, previous.map { $0 < .max ? $0 + 1 : $0 } ?? entry.time)
         try put(.presenceTimes, [.text(id), .integer(next), .optional(entry.origin)])
     }
@@ -73,6 +73,7 @@ extension ApplyContext {
     func mergeRevival(_ revival: PresenceTime) throws(StoreError) {
         guard revival.nanoseconds > (try database.presenceTime(of: revival.id) ?? .min) else { return }
         try setPresenceTime(revival)
+        try detachArchivedText(ofDeleted: revival.id)
         try removeTombstone(revival.id)
     }
 

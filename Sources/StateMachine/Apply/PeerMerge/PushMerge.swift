@@ -11,6 +11,8 @@ package struct ArchiveInfo {
     static let mergedReason = "sync_merged"
     /// The archive reason of a peer's text that differed from the removed memory into which it was merged.
     static let removedHolderReason = "merged into a memory that was removed"
+    /// The archive reason of a text that a peer wrote under a deleted id.
+    static let laterTextReason = "written at a peer after its deletion"
 
     /// A peer's row must be newer than this to bring the memory back.
     var time: String
@@ -115,9 +117,11 @@ extension Memory {
         return memory
     }
 
+    func isExpired(at now: String) -> Bool { expiresAt.map { !Timestamp.isLater($0, than: now) } ?? false }
+
     /// The memory without its expiry time, if that time has passed.
     func withoutPastExpiry(at now: String) -> Memory {
-        guard let expiresAt, !Timestamp.isLater(expiresAt, than: now) else { return self }
+        guard isExpired(at: now) else { return self }
         var memory = self
         memory.expiresAt = nil
         return memory

@@ -19,12 +19,17 @@ extension Memory {
     /// own id.
     var isAsCreated: Bool { createdAt.hasSameBytes(as: updatedAt) }
 
+    /// Identifies the content under any title and at any time. The id keeps equal texts of two memories apart.
+    func contentFingerprint(under id: String) -> Int64 { fingerprint(of: [id]) }
+
     private func fingerprint(with qualifier: String) -> Int64 {
+        fingerprint(of: [qualifier, namespace, WrittenText.withPlainLineEnds(title)])
+    }
+
+    private func fingerprint(of names: [String]) -> Int64 {
         var writer = ByteWriter(capacity: content.utf8.count + 256)
         // Peers receive texts with plain line ends.
-        writer.texts([
-            qualifier, namespace, WrittenText.withPlainLineEnds(title), WrittenText.withPlainLineEnds(content),
-        ])
+        writer.texts(names + [WrittenText.withPlainLineEnds(content)])
         return SHA256Digest.of(writer.bytes).prefix(8).reduce(0) { $0 << 8 | Int64($1) }
     }
 }

@@ -1,0 +1,149 @@
+// Decides which rows of a deleted id its deletion covers, from feature level 15 on.
+//
+// ai-memory v0.6.3 reuses an id when a client stores its title again, so a peer that lacks the deletion sends new texts
+// under that id. A deletion covers what was written before it, and the deleted text at any time. A store that exchanges
+// rows recognizes that text by its fingerprints, which last as long as the tombstone. Other stores keep none, and can
+// recognize it only while their history has it.
+
+extension Table {
+    static let deletedTexts = Table(
+        190, "deleted_texts", key: ["id", "fingerprint"], [], move: .stays, export: .omitted, erase: .nothing)
+
+    static let deletedTextDefinitions = [
+        """
+        CREATE TABLE deleted_texts (
+            id TEXT NOT NULL, fingerprint INTEGER NOT NULL, PRIMARY KEY (id, fingerprint)) WITHOUT ROWID
+        """,
+        "CREATE INDEX deleted_texts_fingerprint ON deleted_texts (fingerprint)",
+    ]
+}
+
+/// How a peer's row relates to the deletion of its id.
+private enum DeletedRow {
+    /// The deletion covers the row, or its text is stored under another id.
+    case covered
+    /// A different text, written after the deletion.
+    case laterText
+    /// It was written after the deletion, and may have the deleted text, of which nothing is left to compare.
+    case undecidable
+}
+
+extension ApplyContext {
+    /// Whether this store has peers, or has ever received a push.
+    func keepsDeletedTexts() throws(StoreError) -> Bool {
+        guard meta.has(.laterTextSurvivesDeletion) else { return false }
+        if isFederated || entry.origin != nil { return true }
+        return try row("SELECT 1 FROM clocks LIMIT 1", []) { _ in true } ?? false
+    }
+
+    /// Makes the tombstone of an id cover these versions. If there are none, it notes that the id had no text here.
+    func recordDeletedTexts(_ versions: [Memory], of id: String) throws(StoreError) {
+        guard try keepsDeletedTexts() else { return }
+        let fingerprints = versions.flatMap { [$0.contentFingerprint(under: id), $0.versionFingerprint] }
+        for fingerprint in versions.isEmpty ? [0] : fingerprints {
+            let key: [Value] = [.text(id), .integer(fingerprint)]
+            if try !has(.deletedTexts, key: key) { try insert(.deletedTexts, key) }
+        }
+    }
+
+    func removeDeletedTexts(of id: String) throws(StoreError) {
+        guard meta.has(.laterTextSurvivesDeletion) else { return }
+        for fingerprint in try deletedFingerprints(of: id) {
+            try remove(.deletedTexts, key: [.text(id), .integer(fingerprint)])
+        }
+    }
+
+    /// Gives the archived text of a deleted id its own id, before a peer revives that id. Otherwise the memory would count
+    /// as archived, or replace that text.
+    func detachArchivedText(ofDeleted id: String) throws(StoreError) {
+        guard meta.has(.laterTextSurvivesDeletion), try hasTombstone(id), let row = try archivedRow(id) else { return }
+        try moveToNewID(row)
+    }
+
+    /// Returns the versions of a memory that are live, archived or in the history.
+    func knownVersions(of id: String) throws(StoreError) -> [Memory] {
+        var versions: [Memory] = []
+        try database.forEachVersion(of: id, below: Change.indexMax) { version in
+            versions.append(version)
+            return true
+        }
+        for archivedID in try archivedIDs(of: id) {
+            if let archived = try archivedRow(archivedID) { versions.append(archived.memory) }
+        }
+        return versions
+    }
+
+    /// Merges a row whose id is deleted here. With federation peers the deletion wins, because it is on its way to them.
+    /// Other senders never receive it, so their later text becomes live.
+    /// - Returns: Whether the id was revived. The caller must then merge the row like any other.
+    func mergeDeleted(_ incoming: Memory, at: String, _ report: inout PushReport) throws(StoreError) -> Bool {
+        var detail: String?
+        switch try classify(deleted: incoming) {
+        case .undecidable:
+            report.skipped += 1
+            try resendState(.deleted, incoming, detail: Change.laterTextRefused)
+            return false
+        case .laterText where !isFederated && !incoming.isExpired(at: at):
+            try detachArchivedText(ofDeleted: incoming.id)
+            try revive(incoming.id)
+            return true
+        case .laterText:
+            try saveToArchive(
+                sealed(incoming, over: nil), reason: ArchiveInfo.laterTextReason, at: at)
+            report.changed += 1
+            detail = Change.laterTextArchived
+        case .covered: break
+        }
+        report.noop += 1
+        try recordDeletedTexts([incoming], of: incoming.id)
+        try resendState(.deleted, incoming, detail: detail)
+        return false
+    }
+
+    private func classify(deleted incoming: Memory) throws(StoreError) -> DeletedRow {
+        let id = incoming.id
+        guard meta.has(.laterTextSurvivesDeletion), let written = Timestamp.parse(incoming.updatedAt),
+            written > (try deletionTime(of: id))
+        else { return .covered }
+        let fingerprint = incoming.contentFingerprint(under: id)
+        let recorded = try deletedFingerprints(of: id)
+        if recorded.contains(fingerprint) { return .covered }
+        let versions = try knownVersions(of: id)
+        if versions.contains(where: { $0.contentFingerprint(under: id) == fingerprint }) { return .covered }
+        if try belongsToOtherID(incoming) { return .covered }
+        if !recorded.isEmpty { return .laterText }
+        // The row could also have the text of a later memory with this title, which was erased without fingerprints.
+        let erasure = try row(
+            "SELECT 1 FROM changes WHERE namespace = ?1 AND kind = \(ChangeKind.erased.rawValue) AND at >= ?2 LIMIT 1",
+            [.text(incoming.namespace), .integer(written)]
+        ) { _ in true }
+        return versions.isEmpty || erasure != nil ? .undecidable : .laterText
+    }
+
+    /// Whether v0.6.3 has merged a later memory with the same title into this row.
+    private func belongsToOtherID(_ incoming: Memory) throws(StoreError) -> Bool {
+        let version = incoming.versionFingerprint
+        if let owner = try database.versionOwner(version), !owner.id.hasSameBytes(as: incoming.id) { return true }
+        if try database.titleHolder(for: incoming)?.memory.versionFingerprint == version { return true }
+        return try row(
+            """
+            SELECT 1 FROM deleted_texts WHERE fingerprint = ?1 UNION ALL
+            SELECT 1 FROM archive WHERE namespace = ?2 AND archived_at >= ?4 AND title = ?3 AND updated_at = ?4
+            """, [.integer(version), .text(incoming.namespace), .text(incoming.title), .text(incoming.updatedAt)]
+        ) { _ in true } ?? false
+    }
+
+    /// Returns when an id was deleted. If the audit log has lost that, it is the time of the next change in it.
+    private func deletionTime(of id: String) throws(StoreError) -> Int64 {
+        if let time = try database.presenceTime(of: id) { return time }
+        if let last = try database.lastWrite(of: id), last.kind == .deleted { return last.atNanoseconds }
+        return try row(
+            "SELECT at FROM changes WHERE number >= (SELECT number FROM tombstones WHERE id = ?1) ORDER BY number LIMIT 1",
+            [.text(id)]
+        ) { $0.int64(0) } ?? entry.time
+    }
+
+    private func deletedFingerprints(of id: String) throws(StoreError) -> [Int64] {
+        try rows("SELECT fingerprint FROM deleted_texts WHERE id = ?1 ORDER BY 1", [.text(id)]) { $0.int64(0) }
+    }
+}
