@@ -383,7 +383,8 @@ let tests: [Target] = [
         ]),
     .testTarget(
         name: "MCPTests", dependencies: ["API", "HTTPServer", "JSON", "MCP", "Operations", "Randomness", "TestSupport"]),
-    .testTarget(name: "MiningTests", dependencies: ["JSON", "Mining", "Posix", "Randomness", "TestCertificates"]),
+    .testTarget(
+        name: "MiningTests", dependencies: ["Import", "JSON", "Mining", "Posix", "Randomness", "TestCertificates"]),
     .testTarget(name: "MnemeCryptoTests", dependencies: ["JSON", "MnemeCrypto", "TextFormats"]),
     .testTarget(
         name: "MnemeHTTPClientTests",

@@ -1,4 +1,5 @@
 import Foundation
+import Import
 import JSON
 import Posix
 import Randomness
@@ -137,7 +138,7 @@ struct MineTests {
             + "【4†source】【注】\u{E200}open"
         #expect(PlainText.withoutCitations(cited) == "coat in Oslo【注】open")
         let pasted = "\u{1B}[1;32mok\u{1B}[0m \u{1B}]8;;http://a\u{1B}\\link\u{1B}]8;;\u{7}\r\n1%\r2%\0"
-        #expect(PlainText.withoutControls(pasted) == "ok link\n1%\n2%")
+        #expect(TerminalOutput.withoutControls(pasted) == "ok link\n1%\n2%")
     }
 
     @Test func `of Claude's messages, pasted text and documents are kept, and thinking is not`() throws {

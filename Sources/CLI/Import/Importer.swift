@@ -18,7 +18,7 @@ public struct Importer: Sendable {
         public var counts: Counts?
         /// The outcomes of the records, or nil if there were none.
         public var records: Counts?
-        /// One line for each row that was replaced or skipped.
+        /// One line for each row that was cleaned, replaced or skipped.
         public var notes: [String] = []
         public var warnings: [String] = []
         /// Rows sent, by table.
@@ -88,7 +88,10 @@ public struct Importer: Sendable {
         for (table, total) in source.counts {
             var sent = 0
             while true {
-                let rows = try source.next(table, limit: Self.rowsMax)
+                var rows = try source.next(table, limit: Self.rowsMax)
+                for index in rows.indices where source.mayBeUnvalidated(rows[index]) {
+                    if let note = LegacyRow.clean(&rows[index]) { report.add(note: note) }
+                }
                 let version = Self.formatVersion(of: rows, in: table)
                 if rows.isEmpty { break }
                 let groups = try await splitter.split(Self.remapIDs(rows, merged), of: table, &report)
@@ -210,14 +213,14 @@ public struct Importer: Sendable {
 
 extension Importer.Report {
     mutating func add(error: String) { if errors.count < Importer.linesMax { errors.append(error) } }
+    fileprivate mutating func add(note: String) { if notes.count < Importer.linesMax { notes.append(note) } }
 
     /// Adds the counts and notes of one response.
     fileprivate mutating func add(_ result: JSONValue) {
         if let counted = result["records"] { records = Self.sum(records, counted) }
         guard result["created"] != nil else { return }
         counts = Self.sum(counts, result)
-        let lines = result["notes"]?.arrayValue?.compactMap(\.stringValue) ?? []
-        notes += lines.prefix(max(0, Importer.linesMax - notes.count))
+        for line in result["notes"]?.arrayValue?.compactMap(\.stringValue) ?? [] { add(note: line) }
     }
 
     private static func sum(_ earlier: Importer.Counts?, _ result: JSONValue) -> Importer.Counts {

@@ -1,5 +1,6 @@
 // What `mine` makes of every format: a conversation, and the parts in which it is stored.
 
+import Import
 import JSON
 import MnemeCrypto
 import TextFormats
@@ -123,7 +124,7 @@ struct Conversation {
         _ text: String, by label: String?, at time: Instant? = nil, otherwise: Omission = .noText, key: String? = nil,
         formerKey: String? = nil
     ) {
-        let text = PlainText.withoutControls(text)
+        let text = TerminalOutput.withoutControls(text)
         guard !text.allSatisfy(\.isWhitespace) else { return omit(otherwise) }
         messages.append(Message(label: label.map(Self.line), text: text, time: time, key: key, formerKey: formerKey))
         messages[messages.count - 1].continuesTurn = label == "assistant" && omitted[.hidden] == hiddenBeforeLast
@@ -250,7 +251,7 @@ struct Conversation {
 
     /// Returns the start of a text as one short line.
     static func line(_ text: String) -> String {
-        let start = PlainText.withoutControls(String(text.drop(while: \.isWhitespace).prefix(1_000)))
+        let start = TerminalOutput.withoutControls(String(text.drop(while: \.isWhitespace).prefix(1_000)))
         return WrittenText.trimmed(
             start.split(whereSeparator: \.isWhitespace).joined(separator: " ").cut(toBytes: titleBytesMax))
     }

@@ -1,3 +1,4 @@
+import Import
 import JSON
 import StoreAccess
 import TextFormats
@@ -22,7 +23,7 @@ extension Miner {
         // A file that was cut at the end of a line shows no damage.
         guard isInDoubt || old.utf8.starts(with: new.utf8) else { return false }
         var unexplained = Dictionary(grouping: openings(in: old)) { $0 }.mapValues(\.count)
-        let discarded = conversation.discarded.map { PlainText.withoutControls($0.pieces.joined()) }
+        let discarded = conversation.discarded.map { TerminalOutput.withoutControls($0.pieces.joined()) }
         var others: [Substring] = []
         for opening in ([new] + discarded).flatMap(openings) {
             if unexplained[opening] ?? 0 > 0 { unexplained[opening]? -= 1 } else { others.append(opening) }

@@ -4,13 +4,16 @@ import Operations
 /// Decodes a complete memory row, as sent in an import or a sync push.
 ///
 /// A missing required field is an error. The title, content, id and timestamps never get defaults.
+///
+/// Title and namespace identify the row in its own store, so they are not trimmed. Only an import trims the namespace,
+/// since no request could name it otherwise.
 public enum MemoryFields {
-    /// - Parameter usesDefaults: Whether other absent fields get defaults, as hand-written import files need. Sync
+    /// - Parameter isImported: Whether other absent fields get defaults, as hand-written import files need. Sync
     ///   pushes pass false, because v0.6.3 rejects such rows.
     /// - Throws: A 422 failure with the path of the field.
-    public static func memory(_ fields: BodyFields, usesDefaults: Bool = false) throws(APIFailure) -> Memory {
+    public static func memory(_ fields: BodyFields, isImported: Bool = false) throws(APIFailure) -> Memory {
         func required<Value>(_ value: Value?, _ key: String, or fallback: Value) throws(APIFailure) -> Value {
-            guard let found = value ?? (usesDefaults ? fallback : nil) else { throw fields.missing(key) }
+            guard let found = value ?? (isImported ? fallback : nil) else { throw fields.missing(key) }
             return found
         }
         let tier = try required(try fields.optionalTier("tier"), "tier", or: .mid)
@@ -23,11 +26,16 @@ public enum MemoryFields {
         func time(_ key: String) throws(APIFailure) -> String? {
             try fields.storedTime(key).flatMap { Validation.isBlank($0) ? nil : $0 }
         }
+        func untrimmed(_ key: String) throws(APIFailure) -> String {
+            let trimmed = try fields.requiredText(key)
+            return fields.value(key)?.stringValue ?? trimmed
+        }
         return Memory(
-            id: try fields.requiredText("id"), tier: tier, namespace: try fields.requiredText("namespace"),
-            title: try fields.requiredText("title"), content: try fields.requiredText("content"), tags: tags,
+            id: try fields.requiredText("id"), tier: tier,
+            namespace: try isImported ? fields.requiredText("namespace") : untrimmed("namespace"),
+            title: try untrimmed("title"), content: try fields.requiredText("content"), tags: tags,
             priority: priority, confidence: confidence,
-            source: usesDefaults ? try fields.text("source", default: "import") : try fields.requiredText("source"),
+            source: isImported ? try fields.text("source", default: "import") : try fields.requiredText("source"),
             accessCount: Int(accesses), createdAt: try fields.requiredStoredTime("created_at"),
             updatedAt: try fields.requiredStoredTime("updated_at"), lastAccessedAt: try time("last_accessed_at"),
             expiresAt: try time("expires_at"), metadata: metadata.text, version: 0)

@@ -182,6 +182,7 @@ struct Database: Sendable {
     static func load(_ file: String, into node: PersonalNode, _ options: ClientOptions) async throws -> Int {
         let store = try await StoreClient(starting: node, options: options)
         let report = try await Importer(store.endpoints, options: store.options).run(path: file) { _, _, _ in }
+        for line in report.notes { Console.error("note: \(line)") }
         for line in report.errors + report.leftOut { Console.error("warning: not imported: \(line)") }
         return report.memories
     }

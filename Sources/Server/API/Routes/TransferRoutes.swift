@@ -52,7 +52,7 @@ enum TransferRoutes {
         var batch = ImportBatch(allowsAnySource: fields.present("format_version") != nil)
         for (index, element) in memories.enumerated() {
             let row = try BodyFields(ImportedFields.normalized(element), location: "memories[\(index)]")
-            batch.add(try MemoryFields.memory(row, usesDefaults: true))
+            batch.add(try MemoryFields.memory(row, isImported: true))
         }
         for (index, element) in links.enumerated() {
             let row = try BodyFields(element, location: "links[\(index)]")
@@ -67,7 +67,7 @@ enum TransferRoutes {
         var batch = ImportBatch(allowsAnySource: true)
         for row in try rows(fields, "memories", max: ImportBatch.memoriesMax) {
             // A malformed row is reported without affecting the others.
-            do { batch.add(try MemoryFields.memory(row, usesDefaults: true)) } catch {
+            do { batch.add(try MemoryFields.memory(row, isImported: true)) } catch {
                 batch.errors.append(error.shapeReason)
             }
         }
@@ -81,7 +81,7 @@ enum TransferRoutes {
         let many = ImportBatch.linksMax
         for row in try rows(fields, "archived", max: few) {
             try batch.add(
-                MemoryFields.memory(row, usesDefaults: true), archivedAt: row.requiredStoredTime("archived_at"),
+                MemoryFields.memory(row, isImported: true), archivedAt: row.requiredStoredTime("archived_at"),
                 reason: row.requiredText("archive_reason"))
         }
         for row in try rows(fields, "archived_links", max: many) { batch.add(try row.link(), to: .archived) }
