@@ -67,6 +67,9 @@ package struct PeerCatchUp: Sendable {
             extraMilliseconds: Self.pageMilliseconds)
         while let page = try await pages.next() {
             merged(try await merge(page, acked: state?.acked ?? 0))
+            if let first = page.refusals.first {
+                peer.notice("refused \(page.refusals.count) invalid rows of peer \(peer.address), such as \(first)")
+            }
             if let instant = page.latest.flatMap({ Timestamp.parse($0) }) { newest = max(newest ?? instant, instant) }
             state = try await persistedState()
         }
@@ -124,6 +127,11 @@ package struct PeerCatchUp: Sendable {
             }
             rest = rest.dropFirst(part.count)
         }
-        return rows.count
+        guard !rows.isEmpty else { return 0 }
+        // A rename among these rows may have freed the title of one that changed nothing before.
+        let proposed = Set(rows.map(\.id))
+        var remainder = page
+        remainder.rows.removeAll { proposed.contains($0.id) }
+        return rows.count + (try await merge(remainder, acked: acked))
     }
 }

@@ -13,6 +13,8 @@ struct PeerPageReader {
     struct Page {
         /// The rows that passed validation.
         var rows: [Memory] = []
+        /// The id of each other row, with the reason.
+        var refusals: [String] = []
         /// The latest `updated_at` of all rows.
         var latest: String?
         /// The peer's store id. Only Mneme stores send it and `revivals`, the times at which removed ids came back.
@@ -96,8 +98,13 @@ struct PeerPageReader {
         page.revivals = (try? BodyFields(body).presenceTimes("revival_times")) ?? []
         for element in elements {
             // Skip a malformed row for the same reason.
-            guard let memory = try? MemoryFields.memory(BodyFields(element)) else { continue }
-            if Validation.importedMemory(memory, allowsAnySource: true) == nil { page.rows.append(memory) }
+            let memory = try? MemoryFields.memory(BodyFields(element))
+            let problem = memory.map { Validation.importedMemory($0, allowsAnySource: true) } ?? "it is malformed"
+            if let problem {
+                page.refusals.append("\((element["id"] ?? .null).text.prefix(80)): \(problem)")
+            } else if let memory {
+                page.rows.append(memory)
+            }
         }
         return page
     }
@@ -142,5 +149,42 @@ struct PeerPageReader {
             }
         }
         return result
+    }
+}
+
+extension PeerContext {
+    /// Returns an older peer's rows of these memories.
+    /// - Parameter since: The earliest `updated_at` that is included. By default it is that of the oldest item.
+    func rows(
+        of items: [PushItem], since: Int64? = nil, pagesMax: Int = .max
+    ) async throws(PeerFailure) -> [String: Memory] {
+        let oldest = items.compactMap { $0.memory.flatMap { Timestamp.parse($0.updatedAt) } }.min()
+        let ids = Set(items.map(\.id))
+        var found: [String: Memory] = [:]
+        var pages = 0
+        try await readPages(since: since ?? oldest ?? nowNanoseconds()) { page in
+            for row in page.rows where ids.contains(row.id) { found[row.id] = row }
+            pages += 1
+            return pages < pagesMax && found.count < ids.count
+        }
+        return found
+    }
+
+    /// Passes each page of the peer's rows to `body` until it returns false. If the peer has a store id, reading stops
+    /// once it is identified.
+    /// - Parameter since: the earliest `updated_at` that is included.
+    func readPages(
+        since: Int64?, _ body: (PeerPageReader.Page) async throws(PeerFailure) -> Bool
+    ) async throws(PeerFailure) {
+        var pages = PeerPageReader(
+            client, sender: sender, since: since.map { Timestamp.text(nanoseconds: max($0, 1) - 1) })
+        do throws(PeerFailure) {
+            while let page = try await pages.next(), client.kind.storeID == nil, try await body(page),
+                !pages.isLikelyAtEnd
+            {}
+        } catch {
+            // A server that only implements pushes receives them without these precautions.
+            if !pages.isUnsupported { throw error }
+        }
     }
 }

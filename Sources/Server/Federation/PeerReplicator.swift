@@ -31,10 +31,6 @@ struct PeerReplicator: Sendable {
     /// ignored, because a hung peer fails only at the timeout.
     private static let retryWindowNanoseconds: UInt64 = 2_000_000_000
 
-    /// `PushPlanner` briefly postpones relayed rows, those that came from another store. A new leader takes them over
-    /// only if they are this recent, since the peer may have deleted older ones.
-    private static let takeoverNanoseconds: Int64 = 60_000_000_000
-
     let peer: PeerContext
     /// Every change with a higher number was made during this node's term as leader.
     let startChange: Int64
@@ -130,7 +126,7 @@ struct PeerReplicator: Sendable {
         let known = try await service.read { (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
-        var sender = PushPlanner(peer)
+        let sender = PushPlanner(peer)
         guard let known else {
             // A new peer gets a copy of the existing data. That copy contains no deletions, so the change stream takes
             // over from the start of this node's term. Earlier changes are not replayed, because they could undo the
@@ -141,7 +137,6 @@ struct PeerReplicator: Sendable {
                 planner: sender, position: startChange, copy: copy, acknowledgesFrom: quorumWaitEnd,
                 deadLetterRetryAt: now)
         }
-        sender.postpone(try await recentItems(through: known.acked))
         guard !known.copy.isEmpty, let copy = FullCopyCursor(text: known.copy) else {
             return Progress(planner: sender, position: known.acked, deadLetterRetryAt: now)
         }
@@ -149,17 +144,6 @@ struct PeerReplicator: Sendable {
         return Progress(
             planner: sender, position: max(known.acked, copy.through), copy: copy,
             acknowledgesFrom: hasBegun ? 0 : quorumWaitEnd, deadLetterRetryAt: now)
-    }
-
-    /// Returns the relayed items just before the peer's position, which the previous leader may have postponed.
-    private func recentItems(through acked: Int64) async throws(ServiceError) -> [PushItem] {
-        let (address, earliest) = (address, peer.nowNanoseconds() - Self.takeoverNanoseconds)
-        return try await service.read { (reader) throws(StoreError) in
-            let changes = try reader.changes(through: acked, limit: StoreReader.limitMax)
-            let start = max(earliest, (changes.first?.atNanoseconds ?? 0) - 2 * PushPlanner.relayDelayNanoseconds)
-            let recent = changes.prefix { $0.atNanoseconds > start }.filter { $0.origin != nil }
-            return try reader.pushItems(recent.reversed(), for: address)
-        }
     }
 
     /// The monotonic time by which the quorum wait of any write made now has ended.
@@ -204,6 +188,7 @@ struct PeerReplicator: Sendable {
                 return progress.scheduleDeadLetterRetry(!resolved.isEmpty, nowNanoseconds: clock.monotonicNanoseconds())
             }
             log(deadLetters)
+            logLaterTexts(work.items)
             if !deadLetters.isEmpty {
                 progress.scheduleDeadLetterRetry(true, nowNanoseconds: clock.monotonicNanoseconds())
             }
@@ -216,6 +201,17 @@ struct PeerReplicator: Sendable {
     private func log(_ deadLetters: [DeadLetter]) {
         for item in deadLetters {
             logger.warning("peer \(address) rejected the change '\(item.kind)' of \(item.id): \(item.reason)")
+        }
+    }
+
+    private func logLaterTexts(_ items: [PushItem]) {
+        for change in items.flatMap(\.changes) {
+            guard let detail = change.detail, [Change.laterTextArchived, Change.laterTextRefused].contains(detail)
+            else {
+                continue
+            }
+            logger.warning(
+                "a peer wrote \(change.id) after its deletion, which was sent to \(address) again: \(detail)")
         }
     }
 
@@ -268,7 +264,8 @@ struct PeerReplicator: Sendable {
             }
             if !page.changes.isEmpty, copy == nil || !isTurnOfCopy {
                 let (changes, end) = Self.trimmedToEntries(page.changes)
-                return Work(items: try reader.pushItems(changes, for: address), position: end, copy: copy)
+                let items = try reader.pushItems(changes, for: address, leadingAfter: startChange)
+                return Work(items: items, position: end, copy: copy)
             }
             if isRetryDue {
                 let changes = try reader.deadLetteredChanges(

@@ -57,6 +57,8 @@ package struct PushItem: Hashable, Sendable {
     var presenceTime: PresenceTime?
     /// The peer may have the memory under a previous title, which a v0.6.3 node cannot change.
     var isOutdatedAtPeer = false
+    /// Its changes arrived before this node became the leader, so a v0.6.3 node may have deleted the row unnoticed.
+    var precedesLeader = false
     /// Set for a standard or clear that a full copy, a retry or a rename sends.
     private(set) var replaceable: Replaceable?
 
@@ -74,6 +76,7 @@ package struct PushItem: Hashable, Sendable {
     /// The change under whose number the links and standards of a replaced row are sent.
     var renameChange: Change? { changes.first { $0.detail == Change.renamed } ?? changes.first }
 
+    var isRelayedRow: Bool { list == .memories && relayedAt != nil }
     var isOfStandard: Bool { list == .standards || list == .clears }
 
     func resent(replacing replaceable: Replaceable) -> PushItem {

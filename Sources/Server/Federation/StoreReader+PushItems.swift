@@ -6,14 +6,22 @@ import Store
 /// change.
 extension StoreReader {
     /// Returns the items for a page of changes, with one item per object.
-    /// - Parameter address: The peer's address. Changes that were pulled from this peer are not sent back to it.
-    package func pushItems(_ changes: [Change], for address: String) throws(StoreError) -> [PushItem] {
+    /// - Parameters:
+    ///   - address: The peer's address. Changes that were pulled from this peer are not sent back to it.
+    ///   - start: The last change before this node became the leader.
+    package func pushItems(
+        _ changes: [Change], for address: String, leadingAfter start: Int64 = 0
+    ) throws(StoreError) -> [PushItem] {
         let renamed = Set(changes.filter { $0.detail == Change.renamed }.map { Array($0.id.utf8) })
         var items: [PushItem] = []
         for change in changes where change.origin != address {
             items += try pushItems(change, isRenamed: renamed.contains(Array(change.id.utf8)))
         }
-        return PushItem.merging(items)
+        return PushItem.merging(items).map { item in
+            var item = item
+            item.precedesLeader = item.changes.allSatisfy { $0.number <= start && $0.origin != Change.correction }
+            return item
+        }
     }
 
     /// Returns the items for changes that the peer rejected earlier. If such a change freed a title and another memory
