@@ -3,11 +3,25 @@ import Testing
 
 /// Runs the title workload on simulated federated stores. `make mesh-sim` runs more seeds.
 @Suite struct MeshRunTests {
-    /// The last two seeds import and then archive a memory whose deletion has not been sent yet.
-    @Test(arguments: Array(UInt64(1)...20) + [329, 480])
+    /// In seeds 272 and 378, an imported row arrives through v0.6.3 before the news that its id was revived.
+    @Test(arguments: Array(UInt64(1)...20) + [272, 329, 378, 480])
     func `no acknowledged memory is lost`(seed: UInt64) async throws {
         let check = try await MeshRun(seed: seed).perform()
         #expect(check.validity == .valid, "\(check.violations.first?.text ?? "")")
+    }
+
+    @Test(arguments: UInt64(1)...20)
+    func `Mneme does no harm that a third v0.6.3 node would not do`(seed: UInt64) async throws {
+        #expect(try await MeshComparison(seed: seed).violations == [])
+    }
+
+    @Test(arguments: ["Mneme has dropped", "removals undone"])
+    func `the comparison detects the faults of feature level 14`(fault: String) async throws {
+        var violations: [String] = []
+        for seed in UInt64(1)...500 where !violations.contains(where: { $0.hasPrefix(fault) }) {
+            violations = try await MeshComparison(seed: seed, level: 14).violations
+        }
+        #expect(violations.contains { $0.hasPrefix(fault) })
     }
 
     @Test func `the merge rules of feature level 7 are detected as losing memories`() async throws {

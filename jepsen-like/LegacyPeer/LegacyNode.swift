@@ -20,6 +20,8 @@ public final class LegacyNode: Sendable {
         var calls: [ReceivedCall] = []
         var callBytes = 0
         var quorumPeers: [String] = []
+        /// The pushes that a simulator has not taken yet. Nil if the node sends them itself.
+        var outbox: [JSONValue]?
     }
     /// The limit on the total body size of the recorded calls. The oldest calls are dropped first.
     private static let callBytesMax = 64 * 1024 * 1024
@@ -37,10 +39,19 @@ public final class LegacyNode: Sendable {
     }
 
     /// Creates a node without a listener or peers, for a simulator that delivers its requests and controls its clock.
-    public convenience init(clockNanoseconds: @escaping @Sendable () -> Int64) {
-        self.init()
+    public convenience init(hostName: String? = nil, clockNanoseconds: @escaping @Sendable () -> Int64) {
+        var options = LegacyNodeOptions()
+        options.hostName = hostName
+        self.init(options)
         rows.withLock { $0.machineClock = clockNanoseconds }
+        state.withLock { $0.outbox = [] }
     }
+
+    /// Returns the bodies of the pushes for the writes since the last call. A simulator discards them for a write through
+    /// MCP or the command line, which v0.6.3 does not push.
+    public func takePushes() -> [JSONValue] { state.withLock { exchange(&$0.outbox, with: []) ?? [] } }
+
+    func addToOutbox(_ change: Broadcast) { state.withLock { $0.outbox?.append(change.body(from: senderID)) } }
 
     // MARK: lifecycle
 

@@ -3,9 +3,7 @@ import HistoryCheckers
 import JSON
 import LegacyPeer
 import MnemeHTTPClient
-import NIOCore
 import RaftCore
-import Service
 import Store
 
 /// Simulates a federation of two Mneme stores and two v0.6.3 nodes on virtual time.
@@ -46,7 +44,7 @@ public actor MeshRun {
     private var writes: [TitleWrite] = []
     private var faults: [Link: Fault] = [:]
     private var pushes: [Push] = []
-    private var senders: [Link: PushPlanner] = [:]
+    private var senders: [Link: SimulatedSender] = [:]
     /// The time up to which a v0.6.3 node has fetched the rows of a peer.
     private var watermarks: [Link: String] = [:]
     /// Links whose sender or catch-up is waiting for a response.
@@ -61,7 +59,7 @@ public actor MeshRun {
         let clock = clock
         stores = try Self.names.map { name in
             guard MeshChecker.mnemeStores.contains(name) else {
-                return .legacy(LegacyNode(clockNanoseconds: clock.now))
+                return .legacy(LegacyNode(hostName: name, clockNanoseconds: clock.now))
             }
             return try .mneme(name: name, level: level, seed: random.next(), clock: clock)
         }
@@ -77,7 +75,11 @@ public actor MeshRun {
 
     /// Runs the workload, lets the stores converge without faults, and checks their final rows.
     public func perform() async throws -> CheckResult {
-        for link in Self.links { try await recordProgress(.init(address: address(link)), on: link) }
+        for link in Self.links {
+            senders[link] = try await SimulatedSender(
+                stores[link.from], name: Self.names[link.from], peer: Self.names[link.to], clock: clock
+            ) { [weak self] in await self?.deliver($0, on: link) }
+        }
         while !scenarios.isEmpty { await step() }
         faults = [:]
         isSettling = true
@@ -154,8 +156,7 @@ public actor MeshRun {
         trace?("CLIENT \(write.store) \(write.kind) \(write.row) \(write.outcome)")
         scenarios[index].record(write)
         writes.append(write)
-        guard case .legacy = store, write.outcome == .replicated, let body = await legacyPush(for: write, by: from)
-        else { return }
+        guard let body = store.takePushes().first else { return }
         let deadline = clock.now() + 2_000_000_000
         pushes += Self.links.filter { $0.from == from }.map {
             Push(link: $0, body: body, write: writes.count - 1, deadline: deadline)
@@ -163,23 +164,6 @@ public actor MeshRun {
     }
 
     // MARK: Pushes and fetches by v0.6.3
-
-    private func legacyPush(for write: TitleWrite, by index: Int) async -> JSONValue? {
-        var body = JSONObject([("sender_agent_id", .string("host:\(Self.names[index])")), ("memories", [])])
-        switch write.kind {
-        case .delete: body["deletions"] = [.string(write.row.id)]
-        case .archive: body["archives"] = [.string(write.row.id)]
-        case .restore: body["restores"] = [.string(write.row.id)]
-        case .store, .edit, .rename:
-            let response = await stores[index].json("GET", "/api/v1/memories/\(write.row.id)")
-            guard var row = response.json["memory"]?.objectValue else { return nil }
-            // v0.6.3 pushes a stored memory as it was requested, even if it was merged into an older row.
-            if write.kind == .store { row["created_at"] = row["updated_at"] }
-            body["memories"] = [.object(row)]
-        case .import, .export, .move: return nil
-        }
-        return .object(body)
-    }
 
     private func deliverLegacyPush(at index: Int? = nil) async {
         guard !pushes.isEmpty else { return }
@@ -208,63 +192,18 @@ public actor MeshRun {
     private func fetch(on link: Link) async {
         guard fetching.insert(link).inserted else { return }
         defer { fetching.remove(link) }
-        guard let peer = context(link) else { return await fetchAsLegacy(on: link) }
-        // A failure can be ignored, because the next pass fetches the same rows again.
-        _ = try? await PeerCatchUp(peer).pass(fromBeginning: true)
+        guard let sender = senders[link] else { return await fetchAsLegacy(on: link) }
+        await sender.pull()
     }
 
-    /// Runs one step of the leader's sender. It pushes a page of changes, and optionally retries the changes that the
-    /// peer rejected earlier.
     private func send(on link: Link, retriesDeadLetters: Bool) async {
-        guard case .mneme(let service, _) = stores[link.from], let peer = context(link), sending.insert(link).inserted
-        else { return }
+        guard var sender = senders[link], sending.insert(link).inserted else { return }
         defer { sending.remove(link) }
-        var sender = senders[link] ?? PushPlanner(peer)
         defer { senders[link] = sender }
-        let (address, limit) = (address(link), isSettling ? 500 : [2, 500][random.next(below: 2)])
-        do {
-            let (changes, items) = try await service.read { (reader) throws(StoreError) in
-                let acked = try reader.peers().first { $0.address == address }?.acked ?? 0
-                let changes = try reader.changes(after: acked, limit: limit).changes
-                return (changes, try reader.pushItems(changes, for: address))
-            }
-            if !changes.isEmpty || sender.postponedWait == 0 {
-                let parked = try await sender.send(items)
-                try await recordProgress(
-                    .init(address: address, acked: changes.last?.number, deadLetters: parked), on: link)
-            }
-            guard retriesDeadLetters else { return }
-            let (refused, retries) = try await service.read { (reader) throws(StoreError) in
-                let changes = try reader.deadLetteredChanges(of: address, limit: 200)
-                return (changes.map(\.number), try reader.pushItems(retrying: changes, for: address))
-            }
-            guard !refused.isEmpty else { return }
-            let parked = try await sender.send(retries)
-            let taken = refused.filter { number in !parked.contains { $0.change == number } }
-            try await recordProgress(.init(address: address, deadLetters: parked, resolved: taken), on: link)
-        } catch {
+        let limit = isSettling ? 500 : [2, 500][random.next(below: 2)]
+        do { try await sender.push(limit: limit, retriesDeadLetters: retriesDeadLetters) } catch {
             trace?("\(name(link)) failed: \(error)")
         }
-    }
-
-    private func recordProgress(_ note: RecordProgressCommand.PeerUpdate, on link: Link) async throws {
-        guard case .mneme(let service, _) = stores[link.from] else { return }
-        let now = clock.now()
-        let command = RecordProgressCommand(peers: [note], at: Timestamp.text(nanoseconds: now))
-        _ = try await service.submit(
-            CommandEnvelope(timeNanoseconds: now, command: .recordProgress(command)), timeoutMilliseconds: 0)
-    }
-
-    private func context(_ link: Link) -> PeerContext? {
-        guard case .mneme(let service, _) = stores[link.from] else { return nil }
-        let name = Self.names[link.from]
-        let client = PeerClient(quorumTimeoutMilliseconds: 0) { [weak self] request async throws(ExchangeError) in
-            guard let response = await self?.deliver(request, on: link) else { throw .closed(afterSending: true) }
-            return response
-        }
-        return PeerContext(
-            address: address(link), client: client, sender: "host:\(name)", service: service, storeID: { name },
-            nowNanoseconds: clock.now)
     }
 
     /// Delivers a request over a link. Returns nil if the request or its response is lost.
@@ -281,17 +220,12 @@ public actor MeshRun {
             trace("\(name(link)) \(request.method) \(response.status) \(Self.summary(body))")
         }
         await delay()
-        guard fault != .losesResponses else { return nil }
-        var head = "HTTP/1.1 \(response.status) -\r\n"
-        if case .mneme = stores[link.to] { head += "x-mneme-applied-index: 1\r\n" }
-        return HTTPResponse(
-            status: response.status, head: ByteBuffer(string: head + "\r\n"), body: ByteBuffer(bytes: response.body))
+        return fault == .losesResponses ? nil : stores[link.to].httpResponse(response)
     }
 
-    private func address(_ link: Link) -> String { "http://\(Self.names[link.to])" }
     private func name(_ link: Link) -> String { "\(Self.names[link.from]) -> \(Self.names[link.to])" }
 
-    private static func summary(_ body: JSONValue) -> String {
+    static func summary(_ body: JSONValue) -> String {
         var parts = (body["memories"]?.arrayValue ?? []).map { row in
             "[\(TitleRow(row)) @\(row["updated_at"]?.stringValue?.dropFirst(17).dropLast(6) ?? "")]"
         }

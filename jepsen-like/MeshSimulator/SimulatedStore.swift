@@ -3,6 +3,8 @@ import HTTPServer
 import JSON
 import LegacyPeer
 import LocalStore
+import MnemeHTTPClient
+import NIOCore
 import Operations
 import RaftCore
 import Synchronization
@@ -44,6 +46,16 @@ enum SimulatedStore: Sendable {
             return (response.status, response.body)
         }
     }
+
+    func httpResponse(_ response: (status: Int, body: [UInt8])) -> HTTPResponse {
+        var head = "HTTP/1.1 \(response.status) -\r\n"
+        if case .mneme = self { head += "x-mneme-applied-index: 1\r\n" }
+        return HTTPResponse(
+            status: response.status, head: ByteBuffer(string: head + "\r\n"), body: ByteBuffer(bytes: response.body))
+    }
+
+    /// Returns what a v0.6.3 node pushes for its latest writes.
+    func takePushes() -> [JSONValue] { if case .legacy(let node) = self { node.takePushes() } else { [] } }
 
     func json(_ method: String, _ target: String, _ body: JSONValue? = nil) async -> (status: Int, json: JSONValue) {
         let response = await respond(method, target, body: body?.encoded() ?? [])

@@ -10,10 +10,8 @@ extension LegacyNode {
         let rows = try request.decoded { (body) throws(ShapeError) in try Read.list(NewMemory.read)(body, "") }
         guard rows.count <= 1000 else { throw .error(400, "bulk operations limited to 1000 items") }
         var (created, errors) = store { LegacyNode.createAll(rows, in: &$0) }
-        if isFederated && !created.isEmpty {
-            errors += await replicate(each: created)
-            errors += await pushBatch(created)
-        }
+        errors += await replicate(each: created)
+        if isFederated && !created.isEmpty { errors += await pushBatch(created) }
         return .json(
             200, ["created": .integer(Int64(created.count)), "errors": .array(errors.map { .string($0) })])
     }

@@ -37,6 +37,7 @@ extension LegacyNode {
 
     func broadcast(_ change: Broadcast) async -> QuorumOutcome {
         let peers = quorumPeers
+        addToOutbox(change)
         guard isFederated else { return .off }
         let needed = min(max(options.quorumWrites, 1), peers.count + 1)
         let (events, feed) = AsyncStream.makeStream(of: Event.self)

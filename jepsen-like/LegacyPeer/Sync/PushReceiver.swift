@@ -57,10 +57,7 @@ struct PushReceiver {
             }
         }
         for decision in push.decisions {
-            let check = { () throws(RuleError) in
-                try Rules.id(decision.id)
-                try Rules.agentID(decision.decider)
-            }
+            let check = { () throws(RuleError) in try Rules.id(decision.id) }
             applyItem(\.decisionsApplied, &store, check) { store in
                 guard let pending = store.decide(decision.id, approved: decision.approved, by: decision.decider) else {
                     return .nothingToDo
