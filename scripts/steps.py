@@ -64,7 +64,9 @@ OLDEST_SWIFT = Requirement(
     f'{CHROOT.probe} && [ "$(uname -m)" = x86_64 ] && ! {PLATFORMS}/arm64 --withdrawn')
 HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
-PREVIOUS_RELEASE = "33e81ee9"
+# Every release, oldest first.
+RELEASE_COMMITS = {"0.2.0": "9b9748a9", "0.3.0": "6da3845d", "0.4.0": "33e81ee9"}
+PREVIOUS_RELEASE = list(RELEASE_COMMITS.values())[-1]
 MUTANTS = ("build", "build-mutants")
 RELEASES = ("build", "build-releases")
 
@@ -93,7 +95,7 @@ STEPS = [
     Step("build-mutants", "scripts/mutants build mneme,mneme-index,mneme-sim", Load.BACKGROUND),
     Step(
         "build-releases",
-        f"for commit in ddd25f7 9b9748a9 6da3845d {PREVIOUS_RELEASE}; do scripts/build-commit $commit || exit; done",
+        f"for commit in ddd25f7 {' '.join(RELEASE_COMMITS.values())}; do scripts/build-commit $commit || exit; done",
         Load.BACKGROUND, requires=HISTORY),
 
     # The steps `overload`, `cases` and `fleet-chaos` have the rest of `make chaos`.
@@ -139,6 +141,11 @@ STEPS = [
     Step(
         "python-threads", "scripts/python-environment && MNEME_EXECUTABLE=.build/release/mneme "
         ".build/python/bin/pytest --quiet clients/python/tests/long_threads.py", Load.EXCLUSIVE, requires=HISTORY),
+    *(
+        Step(
+            f"clients-{release}", f"MNEME_EXECUTABLE=.build/release/mneme scripts/test-release {release}",
+            requires=HISTORY, reads=Reads.MANUAL)
+        for release in RELEASE_COMMITS),
     campaign("try-openapi", reads=Reads.MANUAL),
     campaign("try-monitoring", reads=Reads.MANUAL),
     campaign("try-rolling", reads=Reads.MANUAL),

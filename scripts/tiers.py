@@ -28,6 +28,7 @@ SCRIPTS = {
         + " ".join(f"--ignore {file}" for file in [*ADAPTER_FILES, ARGUMENTS_FILE])),
     "python-arguments": (
         "release", "scripts/python-environment client && .build/python-client/bin/pytest --quiet " + ARGUMENTS_FILE),
+    "released-clients": ("push", "scripts/test-release --quick"),
     "demo": ("commit", '"$MNEME_EXECUTABLE" demo'),
     "test-runners": ("commit", "cd Tests/Integration/Runners && python3 -m unittest *.py"),
     "openapi": ("commit", 'python3 Tests/Integration/ExternalTools/openapi.py "$MNEME_EXECUTABLE"'),

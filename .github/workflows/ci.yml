@@ -18,6 +18,9 @@ jobs:
       options: --init
     steps:
       - uses: actions/checkout@v6
+        with:
+          # The client tests of the newest release come from its commit.
+          fetch-depth: 0
       # Debian 12 has Node 18, and the TypeScript client needs 20.
       - uses: actions/setup-node@v6
         with:
