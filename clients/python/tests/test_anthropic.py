@@ -99,3 +99,10 @@ def test_a_large_file_moves_and_is_deleted_with_its_directory(client, name):
     assert call(tool, "view", path="/memories/b/f", view_range=[2, 2]).endswith("2\tend")
     call(tool, "delete", path="/memories/b")
     assert [record.key for record in client.records.find(prefix=name)] == ["revision"]
+
+
+def test_a_replacement_without_a_new_text_deletes_the_passage(client, name):
+    tool = MemoryTool("ann", client, root=name)
+    call(tool, "create", path="/memories/a", file_text="green tea")
+    assert call(tool, "str_replace", path="/memories/a", old_str="green ") is not ToolError
+    assert call(tool, "view", path="/memories/a").endswith("\ttea")

@@ -171,3 +171,8 @@ def test_a_text_as_index_is_one_path(store):
 def test_a_root_of_none_has_no_labels(client, name):
     Store(client, root=None).put((name,), "k", {"n": 1})
     assert client.records.get(name, "k").value == {"n": 1}
+
+
+def test_a_query_has_half_of_a_character(store):
+    store.put(("u",), "k", {"text": "tea \ud83c"})
+    assert [item.key for item in store.search(("u",), query="tea \ud83c")] == ["k"]

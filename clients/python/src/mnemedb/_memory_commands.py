@@ -58,6 +58,8 @@ async def run_command(client: AsyncClient, space: Space, name: str, command: obj
 def _arguments(name: str, command: object) -> dict[str, Any]:
     """Returns the arguments of a command. The SDK passes on whatever the model wrote."""
     arguments = {argument: getattr(command, argument, None) for argument in _ARGUMENTS[name]}
+    if name == "str_replace" and "new_str" not in getattr(command, "model_fields_set", arguments):
+        arguments["new_str"] = ""
     for argument, value in arguments.items():
         if type(value) not in (kinds := _ARGUMENTS[name][argument]):
             raise ToolError(f"The command {name} needs `{argument}` of type {kinds[0].__name__}.")

@@ -31,7 +31,7 @@ from .._adapters import require, root_space
 from .._client import AsyncClient, Target, client_for
 from .._large import LargeRecords
 from .._records import Delete, Find, Get, Labels, Put, Record, Vector
-from .._values import text_list
+from .._values import text_list, well_formed
 
 _TEXT_BYTES_MAX = 1 << 20
 _WHOLE_VALUE = "$"
@@ -143,7 +143,7 @@ def _is_exact(path: Sequence[str]) -> bool:
 
 
 def _query(op: Op) -> str | None:
-    return op.query if isinstance(op, SearchOp) and op.query and op.query.strip() else None
+    return well_formed(op.query) if isinstance(op, SearchOp) and op.query and op.query.strip() else None
 
 
 class Store(BaseStore):
