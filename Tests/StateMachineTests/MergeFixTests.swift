@@ -52,9 +52,20 @@ import Testing
         try test.apply(.erase(EraseCommand(id: "A")), at: 20)
         try test.push([row("A", "old", at: 30), row("A", "edited", at: 31)], at: 40)
         #expect(try test.liveTexts + test.archivedTexts == [])
-        // A store that had exchanged nothing has kept no fingerprint, so it reports that it refuses the row.
-        #expect(try test.push([row("A", "new", at: 50)], at: 50).skipped == (exchange == .none ? 1 : 0))
-        #expect(try test.liveTexts + test.archivedTexts == (exchange == .none ? [] : ["new"]))
+        var extended = row("A", "edited, and more", at: 45)
+        extended.createdAt = time(10)
+        #expect(try test.push([row("A", "old", at: 10), extended], at: 45).skipped == 1)
+        #expect(try test.push([row("A", "new", at: 50)], at: 50).skipped == (exchange == .peers ? 0 : 1))
+        #expect(try test.liveTexts + test.archivedTexts == (exchange == .peers ? ["new"] : []))
+    }
+
+    @Test func `an erasure leaves the later text of an earlier memory with its title`() throws {
+        let test = try store(.peers)
+        try test.apply(.delete(DeleteCommand(id: "A")), at: 20)
+        try test.push([row("A", "new", at: 30)], at: 30)
+        try test.apply(.store(storing("B", title: "Status", content: "secret", at: 40)), at: 40)
+        try test.apply(.erase(EraseCommand(id: "B")), at: 50)
+        #expect(try test.archivedTexts == ["new"])
     }
 
     @Test(arguments: Exchange.allCases, [false, true])
@@ -64,7 +75,8 @@ import Testing
         try test.apply(.store(storing("B", title: "Status", content: "secret", at: 30)), at: 30)
         let archiving = ArchiveCommand(ids: ["B"], reason: "r", at: time(40))
         try test.apply(isErased ? .erase(EraseCommand(id: "B")) : .archive(archiving), at: 40)
-        try test.push([row("A", "secret", at: 30)], at: 50)
+        // Even a later change of its priority at the peer must not bring an erased text back.
+        try test.push([row("A", "secret", at: isErased ? 45 : 30)], at: 50)
         #expect(try test.liveTexts == [])
         #expect(try test.archivedTexts == (isErased ? [] : ["secret"]))
     }

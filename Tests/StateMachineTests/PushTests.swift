@@ -102,7 +102,7 @@ import Testing
         try test.apply(.store(storing("m", title: "t", at: 100)))
         try test.apply(.delete(DeleteCommand(id: "m")))
         let before = try Self.changes(test).last?.number ?? 0
-        let report = try Self.push(test, Self.row("m", title: "t", at: 500))
+        let report = try Self.push(test, storing("m", title: "t", at: 500).memory(version: 0))
         #expect(report.noop == 1 && report.applied == 0)
         #expect(try test.memory("m") == nil)
         let resent = try Self.changes(test, after: before)

@@ -209,17 +209,22 @@ extension ApplyContext {
 
     /// Returns the ids under which peers have a memory, or under which its removal has archived their texts.
     func mergedIDs(of id: String) throws(StoreError) -> [String] {
-        var reasons = [ArchiveInfo.removedHolderReason]
-        if meta.has(.pushedIDNeedsConfirmation) { reasons.append(ArchiveInfo.mergedReason) }
-        if meta.has(.laterTextSurvivesDeletion) { reasons.append(ArchiveInfo.laterTextReason) }
+        let texts =
+            try meta.has(.laterTextSurvivesDeletion)
+            ? knownVersions(of: id).map { $0.contentFingerprint(under: id) } : []
         var ids = try otherIDs(of: id)
         let last = try lastState(of: id)
         for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
             let archived = try rows(
-                "SELECT id, archive_reason FROM archive WHERE namespace = ?1 AND title = ?2 ORDER BY id",
+                "SELECT \(ArchivedMemory.columns) FROM archive WHERE namespace = ?1 AND title = ?2 ORDER BY id",
                 [.text(namespace), .text(title)]
-            ) { (id: $0.text(0), reason: $0.text(1)) }
-            ids += archived.filter { reasons.contains($0.reason) }.map(\.id)
+            ) { ArchivedMemory($0) }
+            ids += archived.filter { row in
+                // With these reasons, another text belongs to another memory that has had the title.
+                row.reason == ArchiveInfo.removedHolderReason
+                    || [ArchiveInfo.mergedReason, ArchiveInfo.laterTextReason].contains(row.reason)
+                        && texts.contains(row.memory.contentFingerprint(under: id))
+            }.map(\.memory.id)
         }
         var found: [String] = []
         for other in ids where other != id && !found.contains(other) {
@@ -254,8 +259,7 @@ extension ApplyContext {
         let isDeleted = try hasTombstone(id)
         guard live != nil || !archived.isEmpty || place != nil || isMentioned != nil || isDeleted else { return false }
         let last = try lastState(of: id)
-        // A peer can have any version, and a change of its priority there must not bring that text back.
-        if last != nil, try keepsDeletedTexts() { try recordDeletedTexts(knownVersions(of: id), of: id) }
+        try recordErasedTexts(of: id)
         if let live { try remove(live) }
         // Erase the requests before a purge drops the titles by which they are found.
         for archivedID in archived {

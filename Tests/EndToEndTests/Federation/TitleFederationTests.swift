@@ -35,7 +35,9 @@ import Testing
     }
 
     @Test func `a late deletion does not remove a newer memory with the same title`() async throws {
-        try await Self.withPeer { client, peer in
+        try await Mesh.run(.init(peers: 1, quorum: 1, catchUpSeconds: 1)) { mesh in
+            let client = mesh.client
+            let peer = mesh.peers[0]
             try peer.setPeers([])
             let old = try await peer.remember("plan", "old")
             try await client.push("memories", [try #require(peer.memory(old)).json])
@@ -43,8 +45,8 @@ import Testing
             let new = try await peer.remember("plan", "new")
             try await client.push("memories", [try #require(peer.memory(new)).json])
             try await client.push("deletions", [.string(old)])
+            try await eventually("a pull confirms the new id") { try await client.texts() == [new: "new"] }
             try await client.waitUntilPeersHaveAll()
-            #expect(try await client.texts() == [new: "new"])
             #expect(peer.rows.mapValues(\.content) == [new: "new"])
         }
     }

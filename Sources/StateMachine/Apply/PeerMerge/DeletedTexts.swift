@@ -3,7 +3,8 @@
 // ai-memory v0.6.3 reuses an id when a client stores its title again, so a peer that lacks the deletion sends new texts
 // under that id. A deletion covers what was written before it, and the deleted text at any time. A store that exchanges
 // rows recognizes that text by its fingerprints, which last as long as the tombstone. Other stores keep none, and can
-// recognize it only while their history has it.
+// recognize it only while their history has it. An erased text must not return in an edited form either, so later rows
+// of its id or title are refused.
 
 extension Table {
     static let deletedTexts = Table(
@@ -15,7 +16,18 @@ extension Table {
             id TEXT NOT NULL, fingerprint INTEGER NOT NULL, PRIMARY KEY (id, fingerprint)) WITHOUT ROWID
         """,
         "CREATE INDEX deleted_texts_fingerprint ON deleted_texts (fingerprint)",
+        """
+        INSERT INTO deleted_texts SELECT DISTINCT id, \(Marker.erased) FROM changes
+        WHERE kind = \(ChangeKind.erased.rawValue) AND id IN (SELECT id FROM tombstones) ORDER BY id
+        """,
     ]
+}
+
+/// Values that take the place of a fingerprint.
+private enum Marker {
+    /// The id had no text here.
+    static let absent: Int64 = 0
+    static let erased: Int64 = 1
 }
 
 /// How a peer's row relates to the deletion of its id.
@@ -24,7 +36,7 @@ private enum DeletedRow {
     case covered
     /// A different text, written after the deletion.
     case laterText
-    /// It was written after the deletion, and may have the deleted text, of which nothing is left to compare.
+    /// It was written after the deletion, and may have an erased text, or a deleted one that is no longer known.
     case undecidable
 }
 
@@ -36,11 +48,23 @@ extension ApplyContext {
         return try row("SELECT 1 FROM clocks LIMIT 1", []) { _ in true } ?? false
     }
 
-    /// Makes the tombstone of an id cover these versions. If there are none, it notes that the id had no text here.
+    /// Makes the tombstone of an id cover these versions.
     func recordDeletedTexts(_ versions: [Memory], of id: String) throws(StoreError) {
         guard try keepsDeletedTexts() else { return }
-        let fingerprints = versions.flatMap { [$0.contentFingerprint(under: id), $0.versionFingerprint] }
-        for fingerprint in versions.isEmpty ? [0] : fingerprints {
+        let fingerprints = versions.flatMap { [$0.contentFingerprint(under: id), $0.textFingerprint] }
+        try add(versions.isEmpty ? [Marker.absent] : fingerprints, to: id)
+    }
+
+    /// Call this before the texts are removed. A peer can have any of their versions.
+    func recordErasedTexts(of id: String) throws(StoreError) {
+        guard meta.has(.laterTextSurvivesDeletion) else { return }
+        let versions = try keepsDeletedTexts() ? knownVersions(of: id) : []
+        try recordDeletedTexts(versions, of: id)
+        try add([Marker.erased] + versions.map(\.titleFingerprint), to: id)
+    }
+
+    private func add(_ fingerprints: [Int64], to id: String) throws(StoreError) {
+        for fingerprint in fingerprints {
             let key: [Value] = [.text(id), .integer(fingerprint)]
             if try !has(.deletedTexts, key: key) { try insert(.deletedTexts, key) }
         }
@@ -102,20 +126,24 @@ extension ApplyContext {
 
     private func classify(deleted incoming: Memory) throws(StoreError) -> DeletedRow {
         let id = incoming.id
-        guard meta.has(.laterTextSurvivesDeletion), let written = Timestamp.parse(incoming.updatedAt),
-            written > (try deletionTime(of: id))
-        else { return .covered }
+        guard meta.has(.laterTextSurvivesDeletion) else { return .covered }
+        let deletion = try deletionTime(of: id)
+        guard let written = Timestamp.parse(incoming.updatedAt), written > deletion else { return .covered }
         let fingerprint = incoming.contentFingerprint(under: id)
         let recorded = try deletedFingerprints(of: id)
         if recorded.contains(fingerprint) { return .covered }
         let versions = try knownVersions(of: id)
         if versions.contains(where: { $0.contentFingerprint(under: id) == fingerprint }) { return .covered }
         if try belongsToOtherID(incoming) { return .covered }
+        if try isRecorded(incoming.titleFingerprint) || recorded.contains(Marker.erased) {
+            // Only the push of a store in a mesh shows that its client has written the whole text anew.
+            return isFederated && incoming.isAsCreated ? .laterText : .undecidable
+        }
         if !recorded.isEmpty { return .laterText }
         // The row could also have the text of a later memory with this title, which was erased without fingerprints.
         let erasure = try row(
             "SELECT 1 FROM changes WHERE namespace = ?1 AND kind = \(ChangeKind.erased.rawValue) AND at >= ?2 LIMIT 1",
-            [.text(incoming.namespace), .integer(written)]
+            [.text(incoming.namespace), .integer(deletion)]
         ) { _ in true }
         return versions.isEmpty || erasure != nil ? .undecidable : .laterText
     }
@@ -125,12 +153,15 @@ extension ApplyContext {
         let version = incoming.versionFingerprint
         if let owner = try database.versionOwner(version), !owner.id.hasSameBytes(as: incoming.id) { return true }
         if try database.titleHolder(for: incoming)?.memory.versionFingerprint == version { return true }
+        if try isRecorded(incoming.textFingerprint) { return true }
         return try row(
-            """
-            SELECT 1 FROM deleted_texts WHERE fingerprint = ?1 UNION ALL
-            SELECT 1 FROM archive WHERE namespace = ?2 AND archived_at >= ?4 AND title = ?3 AND updated_at = ?4
-            """, [.integer(version), .text(incoming.namespace), .text(incoming.title), .text(incoming.updatedAt)]
+            "SELECT 1 FROM archive WHERE namespace = ?1 AND archived_at >= ?3 AND title = ?2 AND updated_at = ?3",
+            [.text(incoming.namespace), .text(incoming.title), .text(incoming.updatedAt)]
         ) { _ in true } ?? false
+    }
+
+    private func isRecorded(_ fingerprint: Int64) throws(StoreError) -> Bool {
+        try row("SELECT 1 FROM deleted_texts WHERE fingerprint = ?1", [.integer(fingerprint)]) { _ in true } ?? false
     }
 
     /// Returns when an id was deleted. If the audit log has lost that, it is the time of the next change in it.

@@ -20,16 +20,19 @@ extension Memory {
     var isAsCreated: Bool { createdAt.hasSameBytes(as: updatedAt) }
 
     /// Identifies the content under any title and at any time. The id keeps equal texts of two memories apart.
-    func contentFingerprint(under id: String) -> Int64 { fingerprint(of: [id]) }
+    func contentFingerprint(under id: String) -> Int64 { Self.fingerprint([id], texts: [content]) }
+    /// Identifies the title and content under any id and at any time.
+    var textFingerprint: Int64 { fingerprint(with: "") }
+    var titleFingerprint: Int64 { Self.fingerprint(["", namespace], texts: [title]) }
 
     private func fingerprint(with qualifier: String) -> Int64 {
-        fingerprint(of: [qualifier, namespace, WrittenText.withPlainLineEnds(title)])
+        Self.fingerprint([qualifier, namespace], texts: [title, content])
     }
 
-    private func fingerprint(of names: [String]) -> Int64 {
-        var writer = ByteWriter(capacity: content.utf8.count + 256)
+    private static func fingerprint(_ names: [String], texts: [String]) -> Int64 {
+        var writer = ByteWriter(capacity: texts.reduce(256) { $0 + $1.utf8.count })
         // Peers receive texts with plain line ends.
-        writer.texts(names + [WrittenText.withPlainLineEnds(content)])
+        writer.texts(names + texts.map(WrittenText.withPlainLineEnds))
         return SHA256Digest.of(writer.bytes).prefix(8).reduce(0) { $0 << 8 | Int64($1) }
     }
 }
