@@ -139,6 +139,8 @@ extension StoreReader {
             }
             return [try self.item(archived, change)]
         }
+        // A rename resends old links. A peer that lacks the other memory of one has removed that memory.
+        if item.list == .links, !change.id.isEmpty, !item.changes.contains(where: { $0.kind == .linked }) { return [] }
         let value: JSONValue
         // An item that is not JSON names no rows.
         do throws(JSONError) { value = try JSONValue.parse(item.json) } catch { return [] }
