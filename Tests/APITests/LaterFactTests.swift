@@ -49,7 +49,7 @@ struct LaterFactTests {
     }
 
     @Test func `only an edit of its text makes a fact later`() async {
-        let facts = ["We deploy on Tuesdays", "We deploy on Mondays"]
+        let facts = ["We deploy on Tuesdays", "We now deploy on Mondays"]
         let id = await remember(facts[0])["id"]?.stringValue ?? ""
         await remember(facts[1])
         for (route, body) in [("PUT memories/\(id)", "{'priority':6}"), ("POST memories/\(id)/promote", "{}")] {
@@ -57,8 +57,56 @@ struct LaterFactTests {
             await node.expect(200, route, body, by: "root")
             expectSame(await recall("deploy"), facts.reversed())
         }
-        await node.expect(200, "PUT memories/\(id)", "{'content':'We deploy on Fridays'}", by: "root")
-        expectSame(await recall("deploy"), ["We deploy on Fridays", facts[1]])
+        await node.expect(200, "PUT memories/\(id)", "{'content':'We now deploy on Fridays'}", by: "root")
+        expectSame(await recall("deploy"), ["We now deploy on Fridays", facts[1]])
+    }
+
+    private func markedTexts(_ query: String) async -> [String] {
+        let found = await node.expect(200, "POST recall", "{'context':'\(query)','later_facts':true}", by: "root")
+        return Self.texts(found["memories"]?.arrayValue.map { .array($0.filter { $0["followed_by"] != nil }) })
+    }
+
+    @Test(arguments: [
+        ("I am allergic to peanuts", "I am allergic to penicillin"),
+        ("I am allergic to peanuts", "I am no longer allergic to cats"),
+        ("I am allergic to peanuts", "I am now also allergic to cats"),
+        ("Never push to main; all work goes to the dev branch", "The login work was pushed to the dev branch"),
+        ("The billing service listens on port 80", "The billing service now logs requests"),
+        ("The billing service is in Go", "Removed unused imports from the billing service"),
+        ("We moved the tests from Jest to Vitest", "The tests were migrated from Jest to Vitest"),
+    ])
+    func `a fact that stays true is first and unmarked`(earlier: String, later: String) async {
+        for text in [earlier, later] { await remember(text) }
+        expectSame(await recall(earlier), [earlier, later])
+        expectSame(await markedTexts(earlier), [])
+    }
+
+    @Test(arguments: [
+        ("I am allergic to peanuts", "I am no longer allergic to peanuts"),
+        ("The cache is Redis", "The cache is now Valkey"),
+        ("We deploy on Tuesdays", "We deploy on Fridays now"),
+        ("Releases go out on Tuesdays", "We moved release day to Thursday"),
+        ("Jobs run on Celery", "Celery is gone. Jobs use Temporal"),
+        ("We lint with flake8", "Lint with Ruff instead of flake8"),
+    ])
+    func `a reported change goes first, unless that would leave out the best hit`(earlier: String, later: String) async
+    {
+        for text in [earlier, later] { await remember(text) }
+        expectSame(await recall(earlier), [later, earlier])
+        expectSame(await markedTexts(earlier), [earlier])
+        expectSame(await recall(earlier, "'later_facts':true,'limit':1"), await recall(earlier, "'limit':1"))
+    }
+
+    @Test func `a corrected text that is remembered again follows the current one`() async {
+        var id = await remember("We deploy on Tuesdays")["id"]?.stringValue ?? ""
+        for text in ["We deploy on Mondays", "Releases go out each Thursday"] {
+            node.clock.advance(seconds: 1)
+            let answer = await node.call("POST /api/v2/memories/\(id)/correct", "{'content':'\(text)'}", by: "root")
+            id = answer.json["id"]?.stringValue ?? ""
+        }
+        await remember("We deploy on Tuesdays")
+        expectSame(await recall("releases"), ["We deploy on Tuesdays", "Releases go out each Thursday"])
+        expectSame(await markedTexts("releases"), ["Releases go out each Thursday"])
     }
 
     @Test func `a similar fact about another subject stays behind`() async {

@@ -4,7 +4,7 @@
 /// wins. The link is marked and has the memory's `updated_at`, so a revert knows which links to take back.
 extension ApplyContext {
     /// The `observed_by` of such a link.
-    private static let writeMark = "mneme:write"
+    package static let writeMark = "mneme:write"
 
     /// Returns the successors that the caller sees, ending with the current one.
     func successors(of memory: Memory, at: String) throws(StoreError) -> [SuccessorChains.Successor] {

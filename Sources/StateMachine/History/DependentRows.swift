@@ -41,12 +41,12 @@ extension ApplyContext {
             [.text(state.id), .integer(database.firstChange(of: state.id, fromVersion: state.version + 1))]
         ) { $0.int64(0) }
         let marker = DependentRow(.explicitExpiries, [.text(state.id), .optional(state.expiresAt)])
-        return try replacement.flatMap(keptState)?.rows?.contains(marker) ?? false
+        return try replacement.flatMap(database.keptState)?.rows?.contains(marker) ?? false
     }
 
     /// Brings back the aliases and links that a removal took. The links are put in the archive, for `restoreLinks`.
     func restoreDependentRows(of removal: Change) throws(StoreError) {
-        guard let kept = try keptState(removal.number) else { return }
+        guard let kept = try database.keptState(removal.number) else { return }
         let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: removal) }
         for row in rows {
             guard let table = row.table, table.number != Table.explicitExpiries.number else { continue }
@@ -70,22 +70,20 @@ extension ApplyContext {
         deletedWith id: String, through version: UInt64 = Change.indexMax
     ) throws(StoreError) -> [LinkKey] {
         guard let removal = try database.lastWrite(of: id, through: version), removal.kind == .deleted,
-            let kept = try keptState(removal.number)
+            let kept = try database.keptState(removal.number)
         else { return [] }
         let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: removal) }
-        return rows.filter { row in row.tableNumber == Table.archivedLinks.number }.map { row in
-            LinkKey(sourceID: row.values[0].asText, targetID: row.values[1].asText, relation: row.values[2].asText)
-        }
+        return rows.linkKeys
     }
 
     package func aliases(deletedBy change: Change) throws(StoreError) -> Set<String> {
-        let rows = try keptState(change.number)?.rows ?? []
+        let rows = try database.keptState(change.number)?.rows ?? []
         return Set(rows.filter { $0.tableNumber == Table.aliases.number }.map { $0.values[1].asText })
     }
 
     /// Passes a link on to its other end, which is deleted too, so that the order of two reverts does not matter.
     private func keep(_ row: DependentRow, with deletion: Change) throws(StoreError) {
-        guard let kept = try keptState(deletion.number), mayChange(kept.memory.namespace) else { return }
+        guard let kept = try database.keptState(deletion.number), mayChange(kept.memory.namespace) else { return }
         var before = ByteWriter(capacity: kept.byteCount + 256)
         OutcomeCodec.write(kept.memory, to: &before)
         let rows = if let rows = kept.rows { rows } else { try linksRecorded(with: deletion) }
@@ -107,19 +105,34 @@ extension ApplyContext {
             """, [.integer(removal.number)]
         ) { DependentRow(.archivedLinks, [$0.value(0), $0.value(1), $0.value(2), .text(at), .text(at), .null, .null]) }
     }
+}
 
-    private func keptState(
+extension Database {
+    /// Returns the links that a deletion took with its memory, from feature level 13 on.
+    package func keptLinks(ofChange number: Int64) throws(StoreError) -> [LinkKey] {
+        try keptState(number)?.rows?.linkKeys ?? []
+    }
+
+    fileprivate func keptState(
         _ number: Int64
-    ) throws(StoreError) -> (memory: Memory, rows: [DependentRow]?, byteCount: Int)? {
+    ) throws(StoreError) -> (memory: Memory, rows: [MovedItem.Row]?, byteCount: Int)? {
         let bytes = try row("SELECT before FROM changes WHERE number = ?1", [.integer(number)]) { $0.blob(0) }
         guard let bytes, !bytes.isEmpty else { return nil }
         var reader = ByteReader(bytes)
         do throws(CodecError) {
             let memory = try OutcomeCodec.readMemory(from: &reader)
             guard reader.remaining > 0 else { return (memory, nil, bytes.count) }
-            return (memory, try reader.bodies("rows", countMax: bytes.count, as: DependentRow.self), bytes.count)
+            return (memory, try reader.bodies("rows", countMax: bytes.count, as: MovedItem.Row.self), bytes.count)
         } catch {
             throw StoreError(doing: "read change \(number)", message: "the previous memory cannot be decoded: \(error)")
+        }
+    }
+}
+
+extension [MovedItem.Row] {
+    fileprivate var linkKeys: [LinkKey] {
+        filter { $0.tableNumber == Table.archivedLinks.number }.map { row in
+            LinkKey(sourceID: row.values[0].asText, targetID: row.values[1].asText, relation: row.values[2].asText)
         }
     }
 }

@@ -147,6 +147,8 @@ public struct RecallHit: Hashable, Sendable, Codable {
     var laterFacts: [LaterFact]?
     /// The id of a later fact that may have replaced this one. Set only for `wantsLaterFacts`.
     public var followedBy: String?
+    /// True for a later fact that has its place only by going before a hit.
+    var precedesHit: Bool?
     /// The id of the hit that was created directly before this one in its namespace. Set only for `wantsSequence`.
     public var follows: String?
     /// The id of the current memory, if this one is superseded.

@@ -48,9 +48,16 @@ extension RecallResult {
     /// Places the successors, takes the hits that the limit and the token budget allow, and rounds their scores.
     /// - Parameter ranked: The matches, best first.
     public init(selecting ranked: [RecallHit], successors: [String: RecallHit], for query: RecallQuery) {
-        self.init(hits: [], tokensUsed: 0)
         var placed = Self.placing(successors, in: ranked)
         if !query.isForReranking { placed = Self.placingLaterFacts(in: placed) }
+        self.init(taking: placed, for: query)
+        if !hits.isEmpty, hits.allSatisfy({ $0.precedesHit == true }) {
+            self = RecallResult(taking: placed.keepingBest(within: 0), for: query)
+        }
+    }
+
+    private init(taking placed: [RecallHit], for query: RecallQuery) {
+        self.init(hits: [], tokensUsed: 0)
         for var hit in placed.prefix(Int(StoreReader.limit(query.limit))) {
             var cost = hit.tokens
             if let budget = query.budgetTokens, query.ranking != .compat {

@@ -3,7 +3,7 @@ import JSON
 /// A short remembered text, with the features by which `LaterFacts` compares it to others.
 struct Fact {
     private static let bytesMax = 600
-    /// English words with which a text reports that something has changed.
+    /// English words with which a text may report a change. Such a text is shown with less similar facts.
     private static let changeWords: Set<String> = [
         "now", "anymore", "instead", "moved", "switched", "migrated", "changed", "replaced", "replaces", "renamed",
         "upgraded", "downgraded", "bumped", "raised", "lowered", "increased", "decreased", "reduced", "extended",
@@ -22,10 +22,9 @@ struct Fact {
     let row: Int64
     let memory: Memory
     private let statedAt: String
-    private let tokens: [String]
     /// The words other than stop words, without the ending of a plural.
     let words: Set<String>
-    let reportsChange: Bool
+    let hasChangeWord: Bool
 
     /// - Returns: nil for a long text, and for one with a title of its own, such as a note or a conversation's turn.
     init?(_ memory: Memory, row: Int64, _ segmenter: TextSegmenter) {
@@ -34,10 +33,9 @@ struct Fact {
         self.memory = memory
         statedAt = memory.statedAt
         let all = segmenter.words(of: memory.content).map { String(decoding: $0, as: UTF8.self) }
-        tokens = all
         words = Set(
             all.filter(Self.isContentWord).map { $0.utf8.count > 3 && $0.hasSuffix("s") ? String($0.dropLast()) : $0 })
-        reportsChange =
+        hasChangeWord =
             all.contains(where: Self.changeWords.contains)
             || zip(all, all.dropFirst()).contains {
                 Self.phraseStarts.contains($0) && Self.changePhrases.contains("\($0) \($1)")
@@ -55,27 +53,6 @@ struct Fact {
         return zip(written, written.dropFirst()).contains { previous, own in
             own.first?.isUppercase == true && previous.last?.isPunctuation == false && own.lowercased().hasPrefix(word)
         }
-    }
-
-    /// Returns the words in whose place another fact has a different one, such as *audit* in *Audit logs are kept* and
-    /// *Access logs are kept*. The last word does not count, because it is usually the value that has changed.
-    func words(exchangedIn other: Fact) -> [String] {
-        let theirs = Set(other.positions(missingIn: self).flatMap(other.contexts))
-        return positions(missingIn: other).filter {
-            $0 < tokens.count - 1 && !theirs.isDisjoint(with: contexts(of: $0))
-        }
-        .map { tokens[$0] }
-    }
-
-    private func positions(missingIn other: Fact) -> [Int] {
-        let known = Set(other.tokens)
-        return tokens.indices.filter { Self.isContentWord(tokens[$0]) && !known.contains(tokens[$0]) }
-    }
-
-    /// Returns the two words before and the two after a position, with an empty word in its place.
-    private func contexts(of position: Int) -> [[String]] {
-        let (before, after) = (Array(tokens[..<position].suffix(2)), Array(tokens[(position + 1)...].prefix(2)))
-        return [before + [""], [""] + after].filter { $0.count == 3 && $0.contains(where: Self.isContentWord) }
     }
 
     private static func isContentWord(_ word: String) -> Bool { !word.isEmpty && !RecallTerms.stopWords.contains(word) }

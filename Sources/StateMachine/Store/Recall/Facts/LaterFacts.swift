@@ -1,21 +1,24 @@
 /// Finds the facts that may have replaced a hit, but have no `supersedes` link to it.
 ///
-/// A fact follows the most similar earlier fact of its namespace. Nothing is stored, so the guess covers old data, uses
-/// only rows that the caller may see, and needs no other shard. docs/internals/ranking.md gives the rules.
+/// A fact follows the most similar earlier fact of its namespace, and is shown after it. It goes first and marks that
+/// fact only on evidence of a change. Nothing is stored, so the guess covers old data, uses only rows that the caller may
+/// see, and needs no other shard. docs/internals/ranking.md gives the rules.
 struct LaterFacts {
     private enum Similarity {
         static let min = 0.45
-        /// The lower bounds for a fact that reports a change, with and without a word of the earlier fact.
-        static let (minOfChangeWithWord, minOfChange) = (0.25, 0.35)
-        /// Below this, a fact that reports no change goes after the hit.
-        static let leading = 0.5
-        /// Below this, only the best follower of the hit itself goes before it.
-        static let close = 0.55
+        /// The lower bounds for a fact with a word of change, with and without a word of the earlier fact.
+        static let minOfChangeWithWord = 0.25
+        static let minOfChange = 0.35
         /// A fact that is about as similar to three earlier ones only shares their topic, unless it is nearly a copy.
-        static let (leadOverThird, nearCopy) = (0.15, 0.7)
+        static let leadOverThird = 0.15
+        static let nearCopy = 0.7
         /// What a shared word or name adds to the cosine, if no other earlier neighbour has it.
-        static let (word, name, wordsMax) = (0.05, 0.15, 0.2)
+        static let wordBonus = 0.05
+        static let nameBonus = 0.15
+        static let bonusMax = 0.2
     }
+    /// How many of the texts that a hit has corrected are compared with later facts.
+    private static let correctedMax = 16
     private static let neighboursMax = 12
     private static let factsPerHitMax = 3
     /// The vector searches of one recall. The best hits use them first.
@@ -30,7 +33,6 @@ struct LaterFacts {
     private let query: RecallQuery
     private let view: RecallView
     private let now: String
-    private let terms: QueryTermMatcher
     private var chains: SuccessorChains
     private var hitRows: [String: Int64] = [:]
     private var filters: [String: RowFilter] = [:]
@@ -44,7 +46,6 @@ struct LaterFacts {
         self.query = query
         self.view = view
         self.now = now
-        terms = QueryTermMatcher(query.context, reader.database.segmenter)
         chains = try SuccessorChains(reader.database, visibility: reader.visibilityScope(from: query.asAgent), now: now)
         for hit in hits {
             hitRows[hit.memory.id] = try reader.database.row(
@@ -56,45 +57,72 @@ struct LaterFacts {
     /// Returns the current facts that follow a hit, directly or through each other, newest first.
     mutating func following(_ hit: RecallHit) throws(StoreError) -> [RecallHit.LaterFact]? {
         guard let row = hitRows[hit.memory.id], let first = try fact(row) else { return nil }
-        var found: [(fact: Fact, leads: Bool)] = []
-        var open = [first]
+        var found = try restatements(correctedBy: first).map { (fact: $0, leads: true) }
+        var open = [(fact: first, leads: true)]
         while let earlier = open.popLast() {
-            var acceptsDistant = earlier.row == row
-            for (later, similarity) in try followers(of: earlier)
+            for later in try followers(of: earlier.fact)
             where later.row != row && !found.contains(where: { $0.fact.row == later.row }) {
-                let isClose = similarity >= (later.reportsChange ? Similarity.min : Similarity.close)
-                let isLikely = later.reportsChange || similarity >= Similarity.leading
-                let leads = (isClose || acceptsDistant && isLikely) && !hasOtherSubject(later, than: first)
-                guard leads || earlier.row == row else { continue }
-                if leads { acceptsDistant = false }
-                found.append((later, leads))
-                if leads, isClose || later.reportsChange { open.append(later) }
+                let leads = earlier.leads && change(in: later).replaces(change(in: earlier.fact))
+                if earlier.fact.row == row || later.hasChangeWord { found.append((later, leads)) }
+                if later.hasChangeWord { open.append((later, leads)) }
             }
         }
         found.sort { $0.leads == $1.leads ? $0.fact.isLater(than: $1.fact) : $0.leads }
         return found.prefix(Self.factsPerHitMax).map { RecallHit.LaterFact(memory: $0.fact.memory, leads: $0.leads) }
     }
 
-    /// Whether a fact says the same kind of thing about something for which the query does not ask.
-    private func hasOtherSubject(_ later: Fact, than hit: Fact) -> Bool {
-        !later.reportsChange && terms.count(in: hit.words(exchangedIn: later).joined(separator: " ")) > 0
+    private func change(in fact: Fact) -> ReportedChange {
+        ReportedChange(fact.memory.content) {
+            reader.database.segmenter.words(of: $0).map { String(decoding: $0, as: UTF8.self) }
+        }
     }
 
-    /// Returns the facts whose most similar earlier fact is this one, or their corrections, best first.
-    private mutating func followers(of earlier: Fact) throws(StoreError) -> [Neighbour] {
-        var found: [Neighbour] = []
+    /// Returns the later, current facts that repeat a text which this one has corrected, directly or through others.
+    private mutating func restatements(correctedBy current: Fact) throws(StoreError) -> [Fact] {
+        var found: [Fact] = []
+        var open = try reader.supersededIDs(of: current.memory.id)
+        var visited = [current.memory.id]
+        while visited.count <= Self.correctedMax, let id = open.popLast() {
+            guard !visited.contains(id) else { continue }
+            visited.append(id)
+            open += try reader.supersededIDs(of: id)
+            guard let old = try reader.memory(id: id), reader.canSee(old) else {
+                continue
+            }
+            for row in try rows(repeating: old.content, in: current.memory.namespace) {
+                guard let later = try fact(row), later.isLater(than: current),
+                    try chains.chain(after: later.memory).isEmpty
+                else { continue }
+                found.append(later)
+            }
+        }
+        return found
+    }
+
+    /// Finds a remembered text by its title, which begins with its first words.
+    private func rows(repeating text: String, in namespace: String) throws(StoreError) -> [Int64] {
+        let start = text.prefix(200).split(whereSeparator: \.isWhitespace).joined(separator: " ").cut(toBytes: 64)
+        return try reader.database.rows(
+            "SELECT row FROM memories WHERE namespace = ?1 AND title BETWEEN ?2 AND ?3 AND content = ?4",
+            [.text(namespace), .text(start), .text(start + "\u{10FFFF}"), .text(text)]
+        ) { $0.int64(0) }
+    }
+
+    /// Returns the facts whose most similar earlier fact is this one, or their corrections.
+    private mutating func followers(of earlier: Fact) throws(StoreError) -> [Fact] {
+        var found: [Fact] = []
         for (later, base) in try neighbours(of: earlier) where later.isLater(than: earlier) {
             let ofChange =
                 later.words.isDisjoint(with: earlier.words) ? Similarity.minOfChange : Similarity.minOfChangeWithWord
-            let least = later.reportsChange ? ofChange : Similarity.min
+            let least = later.hasChangeWord ? ofChange : Similarity.min
             // The first condition is an upper bound, which saves most searches.
             guard base + bonus(for: later.words, of: later, in: earlier) >= least,
                 let best = try predecessor(of: later), best.fact.row == earlier.row, best.similarity >= least,
                 let current = try fact(chains.chain(after: later.memory).last?.row ?? later.row)
             else { continue }
-            found.append((current, best.similarity))
+            found.append(current)
         }
-        return found.sorted { $0.similarity > $1.similarity }
+        return found
     }
 
     /// Returns the most similar earlier fact. A change often names what it replaces, and has little else in common.
@@ -103,17 +131,18 @@ struct LaterFacts {
         let rare = later.words.filter { word in earlier.count { $0.fact.words.contains(word) } == 1 }
         let ranked: [Neighbour] = earlier.map { ($0.fact, $0.similarity + bonus(for: rare, of: later, in: $0.fact)) }
             .sorted { $0.1 > $1.1 }
-        guard ranked.count > 2, !later.reportsChange else { return ranked.first }
+        guard ranked.count > 2, !later.hasChangeWord else { return ranked.first }
         let needed = min(Similarity.nearCopy, ranked[2].similarity + Similarity.leadOverThird)
         return ranked[0].similarity >= needed ? ranked[0] : nil
     }
 
     private func bonus(for words: Set<String>, of later: Fact, in earlier: Fact) -> Double {
         let shared = words.intersection(earlier.words).filter { $0.utf8.count > 2 }
-        guard Double(shared.count) * Similarity.word < Similarity.wordsMax else { return Similarity.wordsMax }
+        guard Double(shared.count) * Similarity.wordBonus < Similarity.bonusMax else { return Similarity.bonusMax }
         let names = shared.count { later.hasName($0) || earlier.hasName($0) }
         return min(
-            Similarity.wordsMax, Double(names) * Similarity.name + Double(shared.count - names) * Similarity.word)
+            Similarity.bonusMax,
+            Double(names) * Similarity.nameBonus + Double(shared.count - names) * Similarity.wordBonus)
     }
 
     /// Returns the most similar facts of the same namespace, best first. Without a usable vector, they are sought
@@ -188,6 +217,7 @@ extension RecallResult {
                 (added.score, added.parts) = (hit.score, hit.parts)
                 added.parts.relevance = relevance
                 added.followedBy = added.laterFacts?.first(where: \.leads)?.memory.id
+                added.precedesHit = fact.leads && !hit.parts.isFromPeriod ? true : nil
                 return added
             }
             var hit = hit
@@ -196,5 +226,16 @@ extension RecallResult {
             group.insert(hit, at: hit.parts.isFromPeriod ? 0 : later.count(where: \.leads))
             return group.filter { placed.insert($0.memory.id).inserted }
         }
+    }
+}
+
+extension [RecallHit] {
+    /// Returns the hits in the order for an answer that has room for `count`. If later facts would take that room from the
+    /// best hit, it goes before them.
+    public func keepingBest(within count: Int) -> [RecallHit] {
+        guard let best = firstIndex(where: { $0.precedesHit == nil }), best >= count else { return self }
+        var hits = self
+        hits.insert(hits.remove(at: best), at: 0)
+        return hits
     }
 }

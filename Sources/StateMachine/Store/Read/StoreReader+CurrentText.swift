@@ -1,0 +1,71 @@
+/// The memories that a write has made current or outdated, although it did not name them.
+public struct CurrentTextChange: Sendable {
+    /// The most ids that a message should name. A list has one more if it is cut.
+    public static let idsMax = 20
+
+    /// Their correction was removed.
+    public var currentAgain: [String] = []
+    /// A memory that was written or restored has taken their place.
+    public var displaced: [String] = []
+}
+
+extension StoreReader {
+    /// Reads that from the changes of a log entry. It names only memories that the reader can see.
+    public func currentTextChange(atIndex index: UInt64, now: String) throws(StoreError) -> CurrentTextChange {
+        var found = CurrentTextChange()
+        guard database.has(.history) else { return found }
+        let changes = try database.rows(
+            "SELECT \(database.changeColumns(before: "NULL")) FROM changes WHERE number BETWEEN ?1 AND ?2",
+            [.integer(Change.number(index: index)), .integer(Change.lastNumber(atIndex: index))]
+        ) { statement throws(StoreError) in try Change(statement) }
+        var visited: Set<String> = []
+        for change in changes {
+            let isWrite = change.kind == .stored || change.kind == .restored
+            var open = try supersededIDs(by: change)
+            while (isWrite ? found.displaced : found.currentAgain).count <= CurrentTextChange.idsMax,
+                let id = open.popLast()
+            {
+                guard visited.insert(id).inserted else { continue }
+                guard let memory = try memory(id: id), memory.expiresAfter(now) else {
+                    // A chain passes over archived and expired memories.
+                    open += try supersededIDs(of: id)
+                    continue
+                }
+                guard canSee(memory), change.namespace ?? memory.namespace == memory.namespace else { continue }
+                let current = try successors(of: memory, now: now).last
+                if isWrite, current == change.id { found.displaced.append(id) }
+                if !isWrite, current == nil { found.currentAgain.append(id) }
+            }
+        }
+        return found
+    }
+
+    /// Returns the targets of a memory's `supersedes` links that have no end, whether they are live or archived.
+    func supersededIDs(of id: String) throws(StoreError) -> [String] {
+        let select = "WHERE source_id = ?1 AND relation = ?2 AND valid_until IS NULL"
+        let archived = database.has(.history) ? " UNION ALL SELECT target_id FROM archived_links \(select)" : ""
+        return try database.rows(
+            "SELECT target_id FROM links \(select)" + archived, [.text(id), .text(SuccessorChains.relation)]
+        ) { $0.text(0) }
+    }
+
+    /// Returns the targets of the `supersedes` links that a change has put into effect, or out of it.
+    private func supersededIDs(by change: Change) throws(StoreError) -> [String] {
+        switch change.kind {
+        case .archived, .restored: return try supersededIDs(of: change.id)
+        case .deleted:
+            return try database.keptLinks(ofChange: change.number)
+                .filter { $0.sourceID == change.id && $0.relation == SuccessorChains.relation }.map(\.targetID)
+        // This is all that an erasure leaves of a link.
+        case .unlinked where change.detail == SuccessorChains.relation: return change.other.map { [$0] } ?? []
+        case .stored:
+            return try database.rows(
+                """
+                SELECT target_id FROM links WHERE source_id = ?1 AND observed_by = ?2
+                AND created_at = (SELECT updated_at FROM memories WHERE \(ApplyStatements.exactID))
+                """, [.text(change.id), .text(ApplyContext.writeMark)]
+            ) { $0.text(0) }
+        default: return []
+        }
+    }
+}
