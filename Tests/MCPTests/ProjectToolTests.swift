@@ -53,6 +53,20 @@ import Testing
         expectSame(await call("memory_gc", ""), "no result")
     }
 
+    @Test(arguments: ["'limit':1", "'limit':1,'hook':true", "'budget_tokens':100"])
+    func `a later fact leaves the best hit in a short answer`(option: String) async {
+        await remember("Unit tests run with Jest")
+        await remember("The tests moved from Jest to Vitest. " + String(repeating: "So it is. ", count: 14))
+        expectSame(await texts("recall", "'query':'unit tests run',\(option)").first, "Unit tests run with Jest")
+    }
+
+    @Test func `a table shows the current text in place of an outdated derived title`() async {
+        let id = await remember("The cache is Redis")
+        await node.expect(200, "PUT memories/\(id)", "{'content':'The cache is Valkey'}", by: "root")
+        let table = await node.rpc("tools/call", "'name':'memory_recall','arguments':{'context':'cache'}", by: "root")
+        #expect(table.text.contains("|The cache is Valkey|"))
+    }
+
     @Test func `a project sees its own memories and the global ones`() async {
         await remember("Test command: npm test")
         await remember("Test command: cargo test", in: "engine")
@@ -100,7 +114,8 @@ import Testing
         #expect(await call("get", "'id':'\(old)'").hasSuffix("corrected by \(new)\nThe SSH port is 22"))
         #expect(await call("forget", "'id':'\(new.prefix(4))'").hasPrefix("failed"))
         let answer = await call("forget", "'id':'\(new)'")
-        #expect(answer.contains("mneme revert \(new)") && answer.contains("\(old), which is current again"))
+        #expect(answer.contains("mneme revert \(new)"))
+        #expect(answer.firstMatch(of: /(\w{8})\S* is current again/).map { String($0.1) } == old)
         expectSame(await call("forget", "'id':'\(new)'"), "failed: memory not found")
         let history = await node.expect(200, "GET /api/v2/memories/\(new)/history", by: "root")
         let version = history["versions"]?.arrayValue?.first?["version"]?.text ?? ""

@@ -58,14 +58,15 @@ public enum Program {
 
     private static let shared: [Subcommand] = [
         MemoryCommands.update, MemoryCommands.promote, MemoryCommands.link, MemoryCommands.resolve,
-        LifecycleCommands.forget, LifecycleCommands.consolidate, LifecycleCommands.autoConsolidate,
+        LifecycleCommands.consolidate, LifecycleCommands.autoConsolidate,
         LifecycleCommands.collect, LifecycleCommands.archive, QueryCommands.stats, QueryCommands.namespaces,
         TransferCommands.export, MineCommand.command, AgentCommands.agents, AgentCommands.pending,
         CuratorCommand.command, ShellCommand.command, BenchCommand.command,
     ]
     private static let legacyOnly: [Subcommand] = [
         MemoryCommands.store, MemoryCommands.get, MemoryCommands.delete, QueryCommands.recall, QueryCommands.search,
-        QueryCommands.list, TransferCommands.importing, TransferCommands.sync, BackupCommands.backup,
+        LifecycleCommands.forget, QueryCommands.list, TransferCommands.importing, TransferCommands.sync,
+        BackupCommands.backup,
         BackupCommands.restore, ServerCommands.mcp, ServerCommands.serve, ServerCommands.syncDaemon,
         Subcommand(
             "completions", "Print the completion script for a shell",
@@ -79,7 +80,8 @@ public enum Program {
     static let legacy = Subcommand(
         "ai-memory", "Memory for AI agents: Mneme with the command line of ai-memory v0.6.3",
         database + common + connection, actions: (legacyOnly + shared).sorted { $0.name < $1.name }, otherwise: nil)
-    private static let mneme = Subcommand("mneme", "", common + connection, actions: shared, otherwise: nil)
+    private static let mneme = Subcommand(
+        "mneme", "", common + connection, actions: shared + [LifecycleCommands.forgetWithID], otherwise: nil)
 
     /// Returns the declaration of a command that both programs have, such as `["archive", "list"]`.
     package static func sharedCommand(at path: [String]) -> Subcommand {
@@ -105,7 +107,7 @@ public enum Program {
     public static func handles(_ words: [String], isCalledAsAIMemory: Bool, own: () -> [String]) -> Bool {
         let rest = fromCommand(words)
         let name = rest.first == "help" ? rest.dropFirst().first : rest.first
-        guard isCalledAsAIMemory else { return shared.contains { $0.name == name } }
+        guard isCalledAsAIMemory else { return mneme.actions.contains { $0.name == name } }
         if rest.first == "mcp", ["install", "uninstall", "serve"].contains(rest.dropFirst().first) { return false }
         if rest.first == "serve" { return !ServerCommands.meansDataDirectory(words) }
         guard let name else { return true }

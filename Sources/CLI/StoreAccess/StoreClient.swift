@@ -113,9 +113,11 @@ package struct StoreClient: Sendable {
     /// Sends a write with an idempotency key, so that it takes effect once even if it is retried.
     @discardableResult
     package func send(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws -> JSONValue {
-        try await jsonResponse(
+        let result = try await jsonResponse(
             to: ClientRequest(
                 method: method, target: path, body: body?.encoded(), idempotencyKey: IdempotencyKey.random()))
+        if method != "GET" { MemoryOutput.warn(result["warning"]?.stringValue) }
+        return result
     }
 
     /// Updates a memory for a command that cannot go on while the change waits for approval, and returns the memory.

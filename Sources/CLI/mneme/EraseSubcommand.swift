@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import JSON
 import Posix
+import StoreAccess
 
 /// `mneme erase`: removes the text of memories from the files of all nodes.
 struct EraseSubcommand: AsyncParsableCommand {
@@ -38,7 +39,8 @@ struct EraseSubcommand: AsyncParsableCommand {
         }
         for id in ids where erasure.asks {
             let memory = try await cluster.memory(id: id)?.memory
-            Console.error(memory.map { "\($0.id)  \($0.namespace)  \($0.title)" } ?? "\(id)  (not a live memory)")
+            Console.error(
+                memory.map { "\($0.id)  \($0.namespace)  \($0.withShownTitle.title)" } ?? "\(id)  (not a live memory)")
         }
         try erasure.confirm("Erase \(ids.count == 1 ? "this memory" : "these memories") with all history?")
         var reports: [ErasureReport] = []

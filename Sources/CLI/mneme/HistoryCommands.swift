@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import JSON
 import Posix
+import StoreAccess
 
 /// `mneme history`: prints the versions of a memory.
 struct HistoryCommand: AsyncParsableCommand {
@@ -29,7 +30,7 @@ struct HistoryCommand: AsyncParsableCommand {
             let memory = entry.memory
             if !lines.isEmpty { lines.append("") }
             lines.append("version \(entry.version) at \(entry.at)" + by(entry.agentID))
-            lines.append("  \(memory.title) [\(memory.tier)] (ns=\(memory.namespace))")
+            lines.append("  \(memory.withShownTitle.title) [\(memory.tier)] (ns=\(memory.namespace))")
             lines += memory.content.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map {
                 "  | \($0)"
             }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
+import StoreAccess
 
 /// `mneme get`: prints one memory and its links.
 struct GetCommand: AsyncParsableCommand {
@@ -55,7 +56,9 @@ struct DeleteSubcommand: AsyncParsableCommand {
         // Resolve the full id first: the output shows it, and a retry must not match a different memory.
         guard let found = try await cluster.memory(id: id) else { try notFound() }
         let fullID = found.memory.id
-        switch try await cluster.delete(id: fullID) {
+        let (result, warning) = try await cluster.deleteWithWarning(id: fullID)
+        defer { MemoryOutput.warn(warning) }
+        switch result {
         case .deleted:
             if client.json {
                 let document: JSONValue = ["deleted": true, "id": .string(fullID)]

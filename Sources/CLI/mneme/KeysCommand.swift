@@ -276,6 +276,7 @@ struct CredentialArguments: ParsableArguments {
                 "warning: this key displaces key \(id), whose rules no longer apply; "
                     + "to keep them, create one key with the rules of both")
         }
+        if let warning = key["warning"]?.stringValue { Console.error("warning: \(warning)") }
         if key["mode"] == "optional" {
             Console.error("callers without a key are still accepted until you run 'mneme keys require'")
         }

@@ -41,7 +41,8 @@ struct SearchCommand: AsyncParsableCommand {
         filter.reachesSubtree = subtree
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
-        let page = try await client.memoryClient().search(query, filter, consistency: read.consistency)
+        let cluster = try await client.memoryClient()
+        let page = try await cluster.search(query, filter, consistency: read.consistency)
             .cut("results", to: limit, beyondPage: "narrow the search")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
@@ -53,7 +54,9 @@ struct SearchCommand: AsyncParsableCommand {
             print(document.text)
             return
         }
-        MemoryOutput.found(page.memories, query: query)
+        if try await !RecalledText.printList(page.memories, read, cluster) {
+            MemoryOutput.found(page.memories, query: query)
+        }
         page.printHint()
     }
 }
@@ -172,15 +175,10 @@ struct ListCommand: AsyncParsableCommand {
             print(page.document.text)
             return
         }
-        defer { page.printHint() }
-        // The further reads need a leader, which a list with a weaker consistency does not.
-        guard MemoryText.current.usesColor, read.consistency == .linearizable, !page.memories.isEmpty else {
-            return MemoryOutput.listed(page.memories)
+        if try await !RecalledText.printList(page.memories, read, cluster) {
+            MemoryOutput.listed(page.memories, in: namespace)
         }
-        for var memory in page.memories {
-            memory.fields["superseded_by"] = .optional(try await cluster.corrections(of: memory.id).successors.last)
-            Console.write(RecalledText.line(memory) + "\n")
-        }
+        page.printHint()
     }
 }
 

@@ -3,6 +3,7 @@ import ClusterTools
 import JSON
 import Operations
 import Posix
+import StoreAccess
 
 /// Prints memories for a person: each text once, after its id, date and namespace.
 enum RecalledText {
@@ -13,22 +14,33 @@ enum RecalledText {
         let time = Memory.statedAt(created: memory.createdAt, updated: memory.updatedAt, metadata: metadata)
         let date = Memory.date(of: time, utcOffsetMinutes: SystemText.utcOffsetMinutes())
         var heading = "\(MemoryText.shortID(memory.id))  \(date)  (\(memory.namespace))"
-        if let current = memory.supersededBy {
-            heading += "  outdated: corrected by \(MemoryText.shortID(current))"
-        } else if let later = memory.followedBy {
-            heading += "  may be outdated: see \(MemoryText.shortID(later))"
-        }
+        let mark = ShownMemory.mark(
+            supersededBy: memory.supersededBy.map(MemoryText.shortID),
+            followedBy: memory.followedBy.map(MemoryText.shortID))
+        if let mark { heading += "  " + mark }
         var text = memory.snippet ?? String(memory.content.prefix(charactersMax))
         if memory.snippet == nil, text != memory.content { text += "…" }
-        if !DerivedTitle.isTitle(memory.title, of: memory.content, metadata: metadata) {
-            text = "\(memory.title): \(text)"
-        }
+        text = ShownMemory(.object(memory.fields)).text(text)
         return heading.escapedLine + ("\n" + text.escapedBlock).replacing("\n", with: "\n  ")
+    }
+
+    /// Prints a list on a terminal, and marks its corrected memories.
+    /// - Returns: false if the caller must print the format for scripts.
+    static func printList(
+        _ memories: [MemoryRecord], _ read: ReadArguments, _ cluster: MemoryClient
+    ) async throws -> Bool {
+        // The further reads need a leader, which a list with a weaker consistency does not.
+        guard MemoryText.current.usesColor, read.consistency == .linearizable, !memories.isEmpty else { return false }
+        for var memory in memories {
+            memory.fields["superseded_by"] = .optional(try await cluster.corrections(of: memory.id).successors.last)
+            Console.write(line(memory) + "\n")
+        }
+        return true
     }
 
     /// Prints the warning and the related memories of a write to standard error, which scripts do not parse.
     static func printNotes(_ notes: WriteNotes, advice: String) {
-        if let warning = notes.warning { Console.error("warning: " + warning) }
+        MemoryOutput.warn(notes.warning)
         guard !notes.related.isEmpty else { return }
         for line in ([advice] + notes.related.map(line)).flatMap({ $0.split(separator: "\n") }) {
             Console.error(String(line))

@@ -21,6 +21,7 @@ struct RememberSubcommand: AsyncParsableCommand {
     var words: [String] = []
     @Option(name: .shortAndLong, help: "Namespace. (default: name of the project; global in your home directory)")
     var namespace: String?
+    @Flag(help: "Give it to agents at the start of every conversation.") var pin = false
     @Option(name: .long, help: ClientArguments.agentHelp)
     var agentId: String?
     @Option(name: .long, help: "Idempotency key that makes it safe to repeat this command. (default: a random key)")
@@ -41,8 +42,8 @@ struct RememberSubcommand: AsyncParsableCommand {
         let content = try Input.content(words.joined())
         let namespace = try await client.namespace(namespace)
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-        let (result, notes) = try await cluster.rememberWithNotes(
-            content: content, namespace: namespace, source: "cli", idempotencyKey: idempotencyKey)
+        let (result, notes) = try await cluster.remember(
+            content, in: namespace, source: "cli", pins: pin, idempotencyKey: idempotencyKey)
         switch result {
         case .queued(let action):
             let text = "queued for approval: pending_id=\(action.pendingID) ns=\(namespace)"

@@ -57,6 +57,7 @@ extension Parameter {
         let short: [NameSpecification.Element] = letter.map { [.customShort($0)] } ?? []
         let names = NameSpecification(short + [.customLong(name)])
         if isPositional, isRepeatable { return Argument<[String]>(help: text, completion: completion) }
+        if isPositional, !isRequired { return Argument<String?>(help: text, completion: completion) }
         if isPositional { return Argument<String>(help: text, completion: completion) }
         if kind == .flag { return Flag<Bool>(wrappedValue: false, name: names, help: text) }
         if isRepeatable { return Option<[String]>(wrappedValue: [], name: names, help: text) }

@@ -122,11 +122,10 @@ struct StoreSubcommand: AsyncParsableCommand {
             if client.json {
                 print(await Self.document(request, receipt, cluster).text)
             } else {
-                MemoryOutput.stored(
-                    id: receipt.id, tier: receipt.tier, namespace: receipt.namespace,
-                    similarCount: receipt.potentialContradictions.count { $0 != receipt.id })
+                MemoryOutput.stored(id: receipt.id, tier: receipt.tier, namespace: receipt.namespace)
                 for note in await Self.notes(on: receipt, cluster) { Console.error("note: \(note)") }
             }
+            MemoryOutput.warn(receipt.warning)
         }
     }
 

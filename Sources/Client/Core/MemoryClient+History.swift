@@ -131,13 +131,15 @@ extension MemoryClient {
         id: String, expectedVersion: Int, idempotencyKey: String? = nil
     ) async throws(ClientError) -> DeleteResult {
         try await delete(id: id, headers: [.init("If-Match", "\"\(expectedVersion)\"")], idempotencyKey: idempotencyKey)
+            .result
     }
 
     /// Executes a deletion of an undo plan.
     package func delete(id: String, expectedVersion: Int, asOwner: Bool) async throws(ClientError) -> DeleteResult {
         try await delete(
             id: id, query: asOwner ? "?as_owner=true" : "", headers: [.init("If-Match", "\"\(expectedVersion)\"")],
-            idempotencyKey: nil)
+            idempotencyKey: nil
+        ).result
     }
 
     private static func path(_ id: String, _ action: String) -> String {

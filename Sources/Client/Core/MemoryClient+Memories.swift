@@ -143,7 +143,8 @@ extension MemoryClient {
                 title: document["title"]?.stringValue ?? "", agentID: document["agent_id"]?.stringValue ?? "",
                 potentialContradictions: (document["potential_contradictions"]?.arrayValue ?? [])
                     .compactMap(\.stringValue),
-                entityTag: result.response.header("ETag"), idempotencyKey: key, endpoint: result.endpoint))
+                entityTag: result.response.header("ETag"), idempotencyKey: key, endpoint: result.endpoint,
+                warning: document["warning"]?.stringValue))
     }
 
     /// Fetches a memory and its links.
@@ -218,20 +219,28 @@ extension MemoryClient {
     /// Deletes a memory, or queues the deletion if a policy requires approval.
     /// - Parameter idempotencyKey: If nil, the client generates a key.
     public func delete(id: String, idempotencyKey: String? = nil) async throws(ClientError) -> DeleteResult {
+        try await deleteWithWarning(id: id, idempotencyKey: idempotencyKey).result
+    }
+
+    /// Like `delete`, and also returns the warning that names a memory which is current again.
+    public func deleteWithWarning(
+        id: String, idempotencyKey: String? = nil
+    ) async throws(ClientError) -> (result: DeleteResult, warning: String?) {
         try await delete(id: id, headers: [], idempotencyKey: idempotencyKey)
     }
 
     func delete(
         id: String, query: String = "", headers: [ClientRequest.Header], idempotencyKey: String?
-    ) async throws(ClientError) -> DeleteResult {
+    ) async throws(ClientError) -> (result: DeleteResult, warning: String?) {
         let result = try await send(
             ClientRequest(
                 method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id) + query,
                 headers: headers,
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
-        if result.response.status == 404 { return .notFound }
+        if result.response.status == 404 { return (.notFound, nil) }
         let document = try object(result)
-        return result.response.status == 202 ? .queued(QueuedAction(document: document)) : .deleted
+        guard result.response.status != 202 else { return (.queued(QueuedAction(document: document)), nil) }
+        return (.deleted, document["warning"]?.stringValue)
     }
 
     /// Returns the status of the node at `endpoints[index]`, without failing over to another node.

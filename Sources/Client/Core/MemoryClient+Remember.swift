@@ -39,10 +39,16 @@ extension MemoryClient {
     public func rememberWithNotes(
         content: String, namespace: String = "global", source: String = "api", idempotencyKey: String? = nil
     ) async throws(ClientError) -> (result: RememberResult, notes: WriteNotes) {
+        try await remember(content, in: namespace, source: source, pins: false, idempotencyKey: idempotencyKey)
+    }
+
+    package func remember(
+        _ content: String, in namespace: String, source: String, pins: Bool, idempotencyKey: String?
+    ) async throws(ClientError) -> (result: RememberResult, notes: WriteNotes) {
         let body: JSONValue = ["content": .string(content), "namespace": .string(namespace), "source": .string(source)]
         let answer = try await send(
             ClientRequest(
-                method: "POST", target: "/api/v2/remember", body: body.encoded(),
+                method: "POST", target: "/api/v2/remember", body: body.adding("pin", pins ? true : nil).encoded(),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         let document = try object(answer)
         if answer.response.status == 202 { return (.queued(QueuedAction(document: document)), WriteNotes(document)) }

@@ -84,6 +84,8 @@ public struct StoreReceipt: Hashable, Sendable {
     public var idempotencyKey: String
     /// The node that acknowledged the write.
     public var endpoint: Endpoint
+    /// Names the correction that this text has made outdated.
+    public var warning: String?
 }
 
 /// A write that a namespace policy has queued for approval.

@@ -59,9 +59,10 @@ struct Route: Sendable {
             ?? (access == .read ? .consistency : access.isDisjoint(with: [.write, .approve]) ? .ignored : .idempotency)
     }
 
-    /// Calls the handler. It applies `as_agent` and `partial` for all routes, so that no handler can forget them.
+    /// Calls the handler. It applies `as_agent`, `partial` and warnings for all routes, so that no handler can forget them.
     func respond(to call: RouteCall) async throws -> APIResponse {
         let call = try call.query.text("as_agent").map { call.made(by: call.caller.viewing(from: $0)) } ?? call
+        guard isRead else { return try await call.reportingWarnings(handler) }
         guard access == .read, call.operations.isInFleet else { return try await handler(call) }
         return try await call.reportingMissingShards(handler)
     }

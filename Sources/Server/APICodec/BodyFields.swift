@@ -63,6 +63,8 @@ public struct BodyFields {
         self.location = location
     }
 
+    public var keys: [String] { object.members.map(\.key) }
+
     /// Returns the raw value of a field, distinguishing an absent field (nil) from JSON null.
     public func value(_ key: String) -> JSONValue? { object[key] }
 

@@ -165,3 +165,9 @@ extension [Entity] {
         return form(first).adding("found", .bool(!isEmpty)).adding("entities", count > 1 ? .array(map(form)) : nil)
     }
 }
+
+extension JSONValue {
+    /// The title with which a memory is printed.
+    package var shownTitle: String { ShownMemory(self).title }
+    package var hasDerivedTitle: Bool { ShownMemory(self).hasDerivedTitle }
+}

@@ -37,6 +37,8 @@ public struct Caller: Sendable {
     var deferredAdmission: DeferredAdmission?
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var tracedIndexes: TracedIndexes?
+    /// Set for a write whose interface can show warnings.
+    public var warnings: RequestWarnings?
     public var routing = RequestRouting()
 
     public init(permissions: Access, name: String? = nil, client: (any WaitingClient)? = nil) {

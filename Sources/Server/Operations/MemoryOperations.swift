@@ -244,6 +244,7 @@ public final class MemoryOperations: Sendable {
         if service.fleet() != nil, command.footprint.changesSettings, case .counted = committed.outcome {
             committed.pendingShards = try await spreadSettings(caller)
         }
+        await warnOfCurrentText(after: envelope, committed, caller)
         return committed
     }
 

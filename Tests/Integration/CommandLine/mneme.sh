@@ -41,7 +41,7 @@ test_mneme_usage_errors() {
 
 test_mneme_shows_related_and_later_facts() {
     id=$(mneme remember -n git 'Default branch is main' | cut -d' ' -f2)
-    mneme remember -n git 'Default branch is trunk' 2> related
+    mneme remember -n git 'Default branch is now trunk' 2> related
     has "^${id:0:8} " cat related
     python3 -c 'import pty; pty.spawn(["mneme", "recall", "branch main"])' > shown
     has "^${id:0:8}  [0-9-]{10}  .git.  may be outdated" cat shown
@@ -49,6 +49,45 @@ test_mneme_shows_related_and_later_facts() {
     has 'score=' mneme recall branch
     mneme remember -n git/fork 'Default branch is next' 2> related
     has 'for every project' cat related
+}
+
+test_mneme_shows_the_current_text() {
+    id=$(mneme remember -n ops 'The cache is Redis 6' | cut -d' ' -f2)
+    mneme update "$id" -c 'The cache is Valkey 8' > shown 2> notes
+    has 'title still has the earlier text' cat notes
+    { mneme search Valkey; mneme list; mneme recall cache; } >> shown
+    python3 -c 'import pty; pty.spawn(["mneme", "search", "cache"])' > terminal
+    has '^  The cache is Valkey 8' cat terminal
+    has '"title":"The cache is Redis 6"' mneme list --json
+    { mneme forget "$id" --dry-run; mneme forget "$id"; mneme archive list; } >> shown
+    is '' grep_or_nothing Redis shown terminal
+    ends 2 'put -c before' mneme update "$id" 'new text'
+    ends 0 "in the namespace 'opps'" mneme list -n opps
+}
+
+test_mneme_says_which_text_is_current() {
+    old=$(mneme store -n home -T Address 'Elm Street' | cut -d' ' -f2)
+    for removal in 'delete ID' 'forget ID' 'erase --yes ID' 'forget -p Oak'; do
+        id=$(mneme correct --json "$old" 'Oak Lane' | jq -r .id)
+        read -ra words <<< "${removal/ID/${id:0:8}}"
+        mneme "${words[@]}" 2> notes
+        has "^warning: .*$old is current again" cat notes
+    done
+    id=$(mneme correct --json "$old" 'Ash Road' | jq -r .id)
+    mneme store -n home -T Address 'Elm Street' 2> notes
+    has "^warning: .*$id is outdated" cat notes
+    mneme store -n home -T 'Address of the office' 'Main Street' 2> notes
+    is '' grep_or_nothing warning notes
+}
+
+test_mneme_pins_and_forgets_by_id() {
+    id=$(mneme remember --pin 'Answer briefly' | cut -d' ' -f2)
+    has 'p=10' mneme list
+    ends 2 'cannot be used with' mneme forget "$id" -n other
+    ends 1 'use --pattern' mneme forget briefly
+    ends 2 'unexpected argument' ai-memory forget "$id"
+    has "^forgot: $id" mneme forget "${id:0:8}"
+    mneme archive restore "$id"
 }
 
 test_mneme_remember_and_the_notes_of_store() {

@@ -44,6 +44,26 @@ enum LifecycleCommands {
         if !reach.isEmpty { Console.error("note: they were in \(reach.joined(separator: ", "))") }
     }
 
+    /// The `forget` of `mneme`, which also takes an id.
+    static let forgetWithID = Subcommand(
+        "forget", "Archive one memory, or all that match a filter",
+        [.id.optional.excluding("namespace", "pattern", "tier")] + forget.parameters
+    ) { call in
+        guard let given = call["id"] else { return try await forget.handler?(call) ?? () }
+        let store = try await call.store()
+        let missing = CommandFailure("not found: \(given); to forget memories by their words, use --pattern")
+        guard let memory = try await store.find(given)?["memory"] else { throw missing }
+        let id = memory.string("id")
+        let request: JSONValue = ["ids": [.string(id)], "reason": "forget"]
+        if call.flag("dry-run") {
+            try await requireDryRuns(store)
+            try await store.send("POST", "/api/v1/archive", request.adding("dry_run", true))
+            return report(dryRuns: [["memories": [memory], "would_delete": 1]], call) { "would forget \($0) memories" }
+        }
+        guard try await store.send("POST", "/api/v1/archive", request).integer("count") == 1 else { throw missing }
+        call.report(["deleted": 1, "id": .string(id)], or: "forgot: \(id) [\(memory.shownTitle)]")
+    }
+
     /// Returns the namespaces that a forget would reach, if the server can tell.
     private static func namespaces(matching conditions: JSONValue, in store: StoreClient) async throws -> [String] {
         guard try await hasDryRuns(store) else { return [] }
@@ -100,7 +120,7 @@ enum LifecycleCommands {
         call.report(["dry_run": true, "memories": .array(named), "would_delete": .count(count)], or: summary(count))
         for row in named where !call.wantsJSON {
             let line =
-                "  [\(MemoryText.shortID(row.string("id")))] \(row.string("title")) (ns=\(row.string("namespace")))"
+                "  [\(MemoryText.shortID(row.string("id")))] \(row.shownTitle) (ns=\(row.string("namespace")))"
             if call.host.isCalledAsAIMemory { Console.error(line) } else { call.print(line) }
         }
         if named.count < count { Console.error("note: \(count - named.count) of them are not named") }
@@ -225,7 +245,7 @@ enum LifecycleCommands {
 
         func merge(in store: StoreClient) async throws {
             let title = "Consolidated: \(tag == Self.untagged ? namespace : tag) (\(members.count) memories)"
-            let summary = members.map { "- \($0.string("title")): \($0.string("content").cut(toBytes: 200))" }
+            let summary = members.map { "- \($0.shownTitle): \($0.string("content").cut(toBytes: 200))" }
             func merge(as title: String) async throws {
                 _ = try await store.consolidate(
                     members.map { $0.string("id") }, title: title, summary: summary.joined(separator: "\n"),
@@ -289,7 +309,7 @@ enum LifecycleCommands {
             table: call.table(
                 rows, ["ID": "id", "TITLE": "title", "REASON": "archive_reason", "ARCHIVED": "archived_at"],
                 whole: ["ID"])
-        ) { "[\(MemoryText.shortID($0.string("id")))] \($0.string("title")) (archived: \($0.string("archived_at")))" }
+        ) { "[\(MemoryText.shortID($0.string("id")))] \($0.shownTitle) (archived: \($0.string("archived_at")))" }
     }
 
     private static let restore = Subcommand(

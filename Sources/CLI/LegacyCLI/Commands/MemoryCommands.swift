@@ -83,13 +83,20 @@ enum MemoryCommands {
             try await end == ""
             ? store.tool("update", arguments) : store.send("PUT", StoreClient.path("memories", id), change)
         if reportIfQueued(result, "update", before, call) { return }
-        let memory = end == "" ? (result["memory"] ?? [:]).removing("version") : result
+        let memory = end == "" ? (result["memory"] ?? [:]).removing("version") : result.removing("warning")
+        if end == "" { MemoryOutput.warn(result["warning"]?.stringValue) }
         guard end != "" || memory["expires_at"] == nil else {
             throw ToolError(
                 "the node is too old to remove an expiry; the other changes were made. Upgrade it, or promote \(id)")
         }
         call.print(
-            call.wantsJSON ? memory.text(inOrder: FieldOrderJSON.order) : "updated: \(id) [\(memory.string("title"))]")
+            call.wantsJSON ? memory.text(inOrder: FieldOrderJSON.order) : "updated: \(id) [\(memory.shownTitle)]")
+        if !call.host.isCalledAsAIMemory, before.hasDerivedTitle, before["title"] == memory["title"],
+            before["content"] != memory["content"]
+        {
+            Console.error(
+                "note: the stored title still has the earlier text, which JSON and exports show; -T replaces it")
+        }
     }
 
     static let get = Subcommand("get", "Show a memory and its links", [.id]) { call in

@@ -91,7 +91,7 @@ struct ShellCommand {
         let text = MemoryText.current
         for memory in rows.compactMap(MemoryRecord.init) {
             let tier = text.color(memory.tier, code: MemoryText.tierColors[memory.tier])
-            call.print(styled: "  [\(tier)] \(text.color(memory.title, code: 1)) \(rest(memory))")
+            call.print(styled: "  [\(tier)] \(text.color(memory.withShownTitle.title, code: 1)) \(rest(memory))")
         }
         call.print("  \(rows.count) \(unit)")
     }

@@ -115,6 +115,9 @@ struct Arguments: Sendable {
 
     private func unexpected(_ word: String) -> CommandFailure {
         var tip = route.positionals.isEmpty ? nil : "put a text of several words in quotes"
+        if route.options.contains(where: { $0.name == "content" }), !isGiven("content"), !route.isLegacy {
+            tip = "put -c before the new text"
+        }
         if word.hasPrefix("-") {
             tip = Spelling.nearest(to: word, in: route.options.map { "--" + $0.name }).map { "did you mean '\($0)'?" }
         }

@@ -88,6 +88,7 @@ package struct Parameter: Sendable {
     }
 
     var required: Parameter { with(\.isRequired, true) }
+    var optional: Parameter { with(\.isRequired, false) }
     var repeatable: Parameter { with(\.isRepeatable, true) }
     var dashed: Parameter { with(\.takesDashes, true) }
     func needing(_ names: String...) -> Parameter { with(\.requirements, names) }

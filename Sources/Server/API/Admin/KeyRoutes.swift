@@ -215,6 +215,7 @@ private enum Shapes {
 
     static let createdKey = key.adding([
         "mode": Shape.keyMode, "secret?": .text.described("Returned only in this response."),
+        "warning?": .text.described("Names a rule of the provider that may match nobody."),
     ])
     .named("MadeKey")
 }

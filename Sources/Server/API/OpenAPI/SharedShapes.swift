@@ -35,6 +35,7 @@ extension Shape {
         "updated_at": .time, "last_accessed_at?": .time, "expires_at?": .time, "metadata": .anyObject,
         "attested?": .text.described("The signer whose signature was verified."),
         "version?": .count.described("The value for `If-Match`. Only with `versions`, and in related memories."),
+        "warning?": .text.described("After an update, names the memory that the new text has made outdated."),
     ]).named("Memory")
 
     static let versionsFlag = flag.described("Include the `version` of each memory.")
@@ -94,7 +95,7 @@ extension Shape {
     static let queuedAction = object([
         "status": .text, "pending_id": .text, "action": .text, "reason": .text, "memory_id?": .text,
         "namespace?": .text,
-    ]).named("QueuedAction")
+    ]).adding(warning).named("QueuedAction")
 
     static let memoryFilter: Shape = [
         "namespace?": .text, "tier?": .tier, "limit?": .count.described("The default is \(MemoryRoutes.pageDefault)."),
@@ -105,11 +106,11 @@ extension Shape {
     static let filterText = Shape.text.described(#"A condition on `metadata` as JSON, such as {"user":"ann"}."#)
     static let filteredFlag = Shape.flag.described("Confirms `filter`, which an older node ignores.")
     static let subtreeFlag = Shape.flag.described("Include the descendants of `namespace`.")
-    static let memoryPage: Shape = [
+    static let memoryPage = object([
         "memories": .list(.memory), "count": .count, "filtered?": filteredFlag,
         "subtree?": .flag.described("Confirms the parameter, which an older node ignores."),
         "hint?": .text.described("If nothing was found, how many memories are below `namespace`."),
-    ]
+    ]).adding(warning)
 
     static let vectorStatus = object([
         "count": .count, "memories": .count, "unlinked": .count, "memory_bytes": .count, "refused": .count,

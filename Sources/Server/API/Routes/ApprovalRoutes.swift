@@ -20,7 +20,8 @@ enum ApprovalRoutes {
             responses: [200: ["pending": .list(.pendingAction), "count": .count, "next?": .next]], traits: [.gathered]),
         Route(
             "POST", "/api/v1/pending/{id}/approve", .approve, approve, id: "approve", tag: .approvals,
-            summary: "Approve an action, or vote for it", responses: [200: Shapes.approved, 202: Shapes.voted]),
+            summary: "Approve an action, or vote for it",
+            responses: [200: Shapes.approved.adding(.warning), 202: Shapes.voted]),
         Route(
             "POST", "/api/v1/pending/{id}/reject", .approve, reject, id: "reject", tag: .approvals,
             summary: "Reject an action", responses: [200: ["id": .text, "rejected": .flag, "decided_by": .text]]),

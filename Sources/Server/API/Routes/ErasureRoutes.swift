@@ -121,7 +121,8 @@ private enum Shapes {
         "waiting_for": .list(.count), "nodes": .list(node),
         "pending_shards?": .texts.described("Other shards that still have copies, or cannot be asked."),
         "derived?": .texts.described("From eraseMemory: the memories made from it, which may contain its text."),
-        "warning?": .text.described("From eraseMemory: names the shards that derived does not cover."),
+        "warning?": .text.described(
+            "From eraseMemory: names memories that are current again, and shards that derived omits."),
         "records?": .count.described("From eraseRecords: the number of live records that were selected."),
         "similar_spaces?": Shape.list(.texts).described("Up to 10 spaces with a similar name, not erased."),
     ]).named("Erasure")

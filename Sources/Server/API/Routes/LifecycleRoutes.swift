@@ -10,14 +10,14 @@ enum LifecycleRoutes {
             "POST", "/api/v1/forget", .write, forget, id: "forgetMemories", tag: .lifecycle,
             summary: "Remove all memories that meet every given condition",
             body: ["namespace?": .text, "pattern?": .text, "tier?": .tier, "tags?": .texts, "dry_run?": .dryRun],
-            responses: [200: Shapes.removal(counting: "deleted")]),
+            responses: [200: Shapes.removal(counting: "deleted").adding(.warning)]),
         Route(
             "POST", "/api/v1/consolidate", .write, consolidate, id: "consolidateMemories", tag: .lifecycle,
             summary: "Replace several memories with a summary",
             body: [
                 "ids": .texts, "title": .text, "summary": .text, "namespace?": .text, "tier?": .tier,
                 "agent_id?": .text,
-            ], responses: [201: ["id": .text, "consolidated": .count]]),
+            ], responses: [201: .warning.adding(["id": .text, "consolidated": .count])]),
         Route(
             "POST", "/api/v1/gc", .write, collect, optionHeaders: .ignored, id: "collectExpired", tag: .lifecycle,
             summary: "Remove expired memories", query: ["dry_run?": .dryRun],
@@ -35,7 +35,7 @@ enum LifecycleRoutes {
         Route(
             "POST", "/api/v1/archive", .write, archive, id: "archiveMemories", tag: .lifecycle,
             summary: "Move memories to the archive", body: ["ids": .texts, "reason?": .text, "dry_run?": .dryRun],
-            responses: [200: Shapes.archiving]),
+            responses: [200: Shapes.archiving.adding(.warning)]),
         Route(
             "DELETE", "/api/v1/archive", .write, purge, id: "purgeArchive", tag: .lifecycle,
             summary: "Permanently delete archived memories; all of them if no filter is given",
@@ -43,7 +43,8 @@ enum LifecycleRoutes {
             responses: [200: Shapes.removal(counting: "purged")]),
         Route(
             "POST", "/api/v1/archive/{id}/restore", .write, restore, id: "restoreMemory", tag: .lifecycle,
-            summary: "Restore a memory from the archive", responses: [200: ["id": .text, "restored": .flag]]),
+            summary: "Restore a memory from the archive",
+            responses: [200: .warning.adding(["id": .text, "restored": .flag])]),
         Route(
             "GET", "/api/v1/archive/stats", .read, archiveStats, id: "getArchiveStats", tag: .lifecycle,
             summary: "Count archived memories",

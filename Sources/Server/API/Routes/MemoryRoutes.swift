@@ -9,7 +9,7 @@ enum MemoryRoutes {
         Route(
             "GET", "/api/v1/memories", .read, list, id: "listMemories", tag: .memories,
             summary: "List memories by priority, last change or expiry",
-            query: Shape.memoryFilter.adding(Shapes.listing), responses: [200: Shape.memoryPage.adding(Shapes.listed)],
+            query: Shapes.listing, responses: [200: Shape.memoryPage.adding(Shapes.listed)],
             traits: [.gathered]),
         Route(
             "POST", "/api/v1/memories", .write, create, id: "storeMemory", tag: .memories,
@@ -20,7 +20,7 @@ enum MemoryRoutes {
         Route(
             "POST", "/api/v1/memories/bulk", .write, createMany, id: "storeMemories", tag: .memories,
             summary: "Store up to 1000 memories", body: .list(Shapes.creation),
-            responses: [200: ["created": .count, "errors": .texts]]),
+            responses: [200: .warning.adding(["created": .count, "errors": .texts])]),
         Route(
             "GET", "/api/v1/memories/{id}", .read, show, id: "getMemory", tag: .memories,
             summary: "Read a memory and its links, by its id or a unique prefix",
@@ -36,7 +36,7 @@ enum MemoryRoutes {
             summary: "Delete a memory",
             query: ["as_owner?": .flag.described("Override the policies that the caller owns, as an undo does.")],
             headers: .ifMatch,
-            responses: [200: ["deleted": .flag], 202: Shape.queuedAction, 409: Shapes.conflict]),
+            responses: [200: .warning.adding(["deleted": .flag]), 202: Shape.queuedAction, 409: Shapes.conflict]),
         Route(
             "POST", "/api/v1/memories/{id}/promote", .write, promote, id: "promoteMemory", tag: .memories,
             summary: "Move a memory to the long tier",
@@ -68,6 +68,7 @@ enum MemoryRoutes {
         return try await call.response(
             page.value.fields(hasCursor: cursor != nil) { PageCursor(after: $0, in: order) }
                 .adding("removed_captures", removed)
+                .adding("warning", call.ignoredFields(besides: Shapes.listing))
                 .adding("total", page.value.total.map { JSONValue.count(min($0, PageLimits.totalMax)) })
                 .adding("total_is_exact", page.value.total.map { JSONValue.bool($0 <= PageLimits.totalMax) })
                 .adding("hint", page.value.hint.map(JSONValue.string))
@@ -82,13 +83,17 @@ enum MemoryRoutes {
         var (input, agentID) = try createInput(fields)
         input.condition = try call.request.headers.existenceCondition()
         let result = try await call.operations.store(input, call.caller(fields).claiming(agentID))
+        let warning = call.ignoredFields(besides: Shapes.creation, in: [fields])
         switch result.value {
         case .waitsForApproval(let pendingID, _):
             return result.response(
-                202, pendingJSON(.store, pendingID, nil).adding("namespace", .string(input.namespace)))
+                202,
+                pendingJSON(.store, pendingID, nil).adding("namespace", .string(input.namespace)).adding(
+                    "warning", warning))
         case .done(let stored):
             if stored.similarIDs == nil { call.counters.countSimilarTitlesFailure() }
-            return APIResponse(201, json: json(stored, input), at: result.stamp).tagged(version: stored.version)
+            return APIResponse(201, json: json(stored, input, warning), at: result.stamp).tagged(
+                version: stored.version)
         }
     }
 
@@ -102,9 +107,10 @@ enum MemoryRoutes {
         guard let elements = body.arrayValue else {
             throw APIFailure.shape(BodyFields.mismatch(body, expected: "a sequence"))
         }
-        let inputs = try elements.enumerated().map { try createInput(BodyFields($1, location: "[\($0)]")).input }
-        let result = try await call.operations.storeAll(inputs, call.caller)
-        return result.response(200, ["created": .count(result.value.created), "errors": .strings(result.value.errors)])
+        let rows = try elements.enumerated().map { try BodyFields($1, location: "[\($0)]") }
+        let result = try await call.operations.storeAll(rows.map { try createInput($0).input }, call.caller)
+        let counts: JSONValue = ["created": .count(result.value.created), "errors": .strings(result.value.errors)]
+        return result.response(200, counts.adding("warning", call.ignoredFields(besides: Shapes.creation, in: rows)))
     }
 
     private static func show(_ call: RouteCall) async throws -> APIResponse {
@@ -199,7 +205,7 @@ enum MemoryRoutes {
     }
 
     /// Encodes the response to a store. It builds no JSON tree, because every store request uses it.
-    private static func json(_ stored: StoredMemory, _ input: CreateInput) -> [UInt8] {
+    private static func json(_ stored: StoredMemory, _ input: CreateInput, _ warning: JSONValue?) -> [UInt8] {
         var writer = JSONWriter(capacity: input.title.utf8.count + 256)
         writer.beginObject()
         writer.key("agent_id")
@@ -224,6 +230,10 @@ enum MemoryRoutes {
         writer.string(input.tier.name)
         writer.key("title")
         writer.string(input.title)
+        if let warning {
+            writer.key("warning")
+            writer.value(warning)
+        }
         writer.endObject()
         return writer.bytes
     }
@@ -263,16 +273,16 @@ private enum Shapes {
         "id": .text, "tier": .tier, "namespace": .text, "title": .text, "agent_id": .text, "attested?": .text,
         "potential_contradictions?": .texts.described("The ids of memories with similar titles."),
         "quorum_acks?": .count,
-    ]).named("StoreReceipt")
+    ]).adding(.warning).named("StoreReceipt")
 
-    static let listing: Shape = [
+    static let listing = Shape.memoryFilter.adding([
         "offset?": .count, "cursor?": .cursor, "versions?": Shape.versionsFlag,
         "order?": .choice(ListOrder.allCases.map(\.rawValue))
             .described("The default is `priority`. `expiry` leaves out memories that never expire."),
         "author?": .text.described("Like `agent_id`, but also matches the name with any `:pid-` suffix."),
         "total?": .flag.described("Count the memories of all pages."),
         "removed_captures?": .flag.described("For capture: add the records that removed parts of `namespace` lack."),
-    ]
+    ])
     static let listed: Shape = [
         "next?": .next, "total?": .count.described("At most \(PageLimits.totalMax)."),
         "total_is_exact?": .flag.described("False if there are more than `total`."),

@@ -15,12 +15,14 @@ enum RememberRoutes {
 
     private static func remember(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(
-            body: ["content", "namespace", "source", "agent_id", "metadata", "tags", "ttl_secs"], needsBody: true)
+            body: ["content", "namespace", "source", "agent_id", "metadata", "tags", "ttl_secs", "pin"], needsBody: true
+        )
         let namespace = try fields.optionalText("namespace") ?? "global"
         let (text, caller) = try (fields.requiredText("content"), call.claimant(fields))
         let metadata = fields.present("metadata") ?? [:]
         let result = try await call.operations.remember(
-            text, in: namespace, source: fields.optionalText("source") ?? "api", metadata: metadata,
+            text, in: namespace, source: fields.optionalText("source") ?? "api",
+            pins: fields.optionalBool("pin") ?? false, metadata: metadata,
             tags: fields.texts("tags"), ttlSeconds: fields.optionalInteger64("ttl_secs"), caller)
         switch result.value {
         case .done(let memory):
@@ -48,7 +50,7 @@ private enum Shapes {
     static let text: Shape = [
         "content": .text, "namespace?": .text, "source?": .choice(Validation.sources), "agent_id?": .text,
         "metadata?": .anyObject.described("The same text with other metadata or tags is another memory."),
-        "tags?": .texts,
+        "tags?": .texts, "pin?": .flag.described("Give it to agents at the start of every conversation."),
         "ttl_secs?": .integer.range(1...Int(Validation.ttlSecondsMax))
             .described("The lifetime from now on, also of a known text. Without it, the memory does not expire."),
     ]

@@ -9,7 +9,7 @@ enum SearchRoutes {
         Route(
             "GET", "/api/v1/search", .read, search, id: "searchMemories", tag: .recall,
             summary: "Find the memories that contain all given words",
-            query: Shape.object(["q": .text]).adding(Shape.memoryFilter),
+            query: Shapes.search,
             responses: [200: Shape.memoryPage.adding(["results": .list(.memory), "query": .text])], traits: [.gathered]),
         Route(
             "GET", "/api/v1/recall", .read, recallByQuery, id: "recall", tag: .recall,
@@ -44,6 +44,7 @@ enum SearchRoutes {
         // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
         return try await call.response(
             fields.adding("hint", (call.missingShardsHint ?? page.value.hint).map(JSONValue.string))
+                .adding("warning", call.ignoredFields(besides: Shapes.search))
                 .adding("subtree", search.reachesSubtree ? true : nil)
                 .adding("filtered", search.filter == nil ? nil : true),
             lists: ["memories": rows, "results": rows], at: page.stamp)
@@ -68,12 +69,13 @@ enum SearchRoutes {
         let found = try await call.operations.recall(
             recallQuery, touches: fields.bool("touch") ?? true, reranks: fields.bool("rerank"), call.caller)
         let hits = found.value.hits
+        let warning = call.ignoredFields(besides: Shapes.question, in: (fields as? BodyFields).map { [$0] })
         var fields: JSONValue = [
             "count": .count(hits.count), "mode": found.value.mode,
             "tokens_used": .count(found.value.tokensUsed),
         ]
         let hint = call.missingShardsHint ?? call.operations.hint(for: recallQuery, found.value)
-        fields = fields.adding("hint", hint.map(JSONValue.string))
+        fields = fields.adding("hint", hint.map(JSONValue.string)).adding("warning", warning)
         fields = fields.adding("shards_skipped", found.value.skippedShardCount.map { .count($0) })
         if recallQuery.filter != nil { fields = fields.adding("filtered", true) }
         if recallQuery.wantsLaterFacts == true { fields = fields.adding("later_facts", true) }
@@ -116,6 +118,8 @@ enum SearchRoutes {
 }
 
 private enum Shapes {
+    static let search = Shape.object(["q": .text]).adding(Shape.memoryFilter)
+
     static let question: Shape = [
         "context": .text.described("The query, in free text."), "namespace?": .text,
         "subtree?": Shape.subtreeFlag, "filter?": Shape.filterText,
@@ -144,7 +148,7 @@ private enum Shapes {
         "later_facts?": .flag.described("True if they were asked for. An older node ignores that option."),
         "shards_skipped?": .count.described("The shards in which a fleet's shared index knows of no good match."),
         "hint?": .text.described("Why hits may be missing: the token budget, the namespace, a shard, or no model."),
-    ]).named("Recalled")
+    ]).adding(.warning).named("Recalled")
 
     static let duplicate: Shape = [
         "is_duplicate": .flag, "threshold": .number, "candidates_scanned": .count, "suggested_merge": .text.orNull,

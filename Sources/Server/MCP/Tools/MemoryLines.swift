@@ -25,10 +25,11 @@ struct MemoryLines {
             let marks = Self.marks(of: hit)
             let space = remaining - Self.headingWeight * heading.utf8.count - marks.utf8.count
             let share = lines.count == hits.count - 1 ? space : min(space, max(space / 2, Self.shortBytesMax))
-            var text = Self.indented(Self.text(of: hit.memory, hit.memory.content))
+            let shown = ShownMemory(hit.memory)
+            var text = Self.indented(shown.text(hit.memory.content))
             if text.utf8.count > share {
                 guard lines.isEmpty || share >= Self.shortBytesMax else { break }
-                text = Self.indented(Self.text(of: hit.memory, hit.snippet))
+                text = Self.indented(shown.text(hit.snippet))
                 text = text.cut(toBytes: share - Self.cutMark.utf8.count) + Self.cutMark
             }
             lines.append(heading + marks + text)
@@ -43,17 +44,13 @@ struct MemoryLines {
     }
 
     private static func marks(of hit: RecallHit) -> String {
-        (hit.isWeak ? "(weak match) " : "") + (hit.followedBy.map { "(may be outdated: see \(shortID($0))) " } ?? "")
+        let marks = [hit.isWeak ? "weak match" : nil, ShownMemory.mark(followedBy: hit.followedBy.map(shortID))]
+        return marks.compactMap { $0.map { "(\($0)) " } }.joined()
     }
 
     /// Shortens only generated ids, because imported ones often begin alike.
     static func shortID(_ id: String) -> String {
         id.wholeMatch(of: /[0-9a-f]{8}-[0-9a-f-]{27}/) == nil ? id.escapedLine : String(id.prefix(shortIDLength))
-    }
-
-    /// Returns `content`, after the memory's title if that says something else.
-    static func text(of memory: Memory, _ content: String) -> String {
-        DerivedTitle.isTitle(of: memory) ? content : "\(memory.title): \(content)"
     }
 
     /// Indents all lines but the first, so that no text can pass for another memory.

@@ -84,9 +84,8 @@ enum ProjectTools {
         if call.featureTier == .keyword { query.ranking = .keyword }
         let languageHint = call.operations.languageHint(for: query)
         if call.flag(hookArgument.name) {
-            let hits = try await PromptRecall.hits(for: query, limit: limit, call)
-            let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call), call).lines
-            call.operations.countAccess(of: Array(hits.prefix(lines.count)), by: query, call.caller)
+            let (lines, shown) = try await fit(PromptRecall.hits(for: query, limit: limit, call), limit, project, call)
+            call.operations.countAccess(of: shown, by: query, call.caller)
             return joined(lines.isEmpty ? [nothingRelevant] : lines, languageHint)
         }
         let found = try await call.operations.recall(
@@ -95,13 +94,27 @@ enum ProjectTools {
         let current = found.hits.filter(\.isCurrentFact)
         // A caller with a threshold of its own gets nothing else.
         let chosen = minScore == nil ? try await ProjectRecall(current, of: query, in: project, call) : nil
-        let (hits, advice) = (Array((chosen?.hits ?? current).prefix(limit)), chosen?.advice ?? [])
-        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call), call).lines
+        let hits = chosen?.hits ?? current
+        let advice = chosen?.advice ?? []
+        let (lines, fitting) = try fit(hits, limit, project, call)
         if lines.isEmpty { return joined([nothingRelevant] + advice, call.operations.hint(for: query, found)) }
-        let shown = Set(hits.prefix(lines.count).map(\.memory.id))
+        let shown = Set(fitting.map(\.memory.id))
         call.operations.countAccess(of: current.filter { shown.contains($0.memory.id) }, by: query, call.caller)
-        let missing = hits.count - lines.count
+        let missing = min(limit, hits.count) - lines.count
         return joined(lines + advice, missing > 0 ? "\(missing) more; raise budget_tokens." : languageHint)
+    }
+
+    /// Returns the hits that the limit and the budget allow, with their lines.
+    private static func fit(
+        _ hits: [RecallHit], _ limit: Int, _ project: String, _ call: ToolCall
+    ) throws -> (lines: [String], hits: [RecallHit]) {
+        func lines(_ hits: [RecallHit]) throws -> [String] {
+            try MemoryLines(Array(hits.prefix(limit)), project: project, budgetTokens: budget(of: call), call).lines
+        }
+        var shown = try lines(hits)
+        let ordered = hits.keepingBest(within: shown.count)
+        if ordered.first?.memory.id != hits.first?.memory.id { shown = try lines(ordered) }
+        return (shown, Array(ordered.prefix(shown.count)))
     }
 
     private static let list = Tool(
@@ -134,10 +147,9 @@ enum ProjectTools {
         guard let memory = found else { throw CallFailure.memoryNotFound }
         var heading = MemoryLines.heading(memory, project: nil, call)
         if let expiry = memory.expiresAt { heading += ", expires \(call.localDate(of: expiry))" }
-        if let current = try await call.operations.successor(of: memory, call.caller.afterBarrier) {
-            heading += ", outdated: corrected by \(MemoryLines.shortID(current))"
-        }
-        return joined([heading], MemoryLines.text(of: memory, memory.content))
+        let current = try await call.operations.successor(of: memory, call.caller.afterBarrier)
+        if let mark = ShownMemory.mark(supersededBy: current.map(MemoryLines.shortID)) { heading += ", " + mark }
+        return joined([heading], ShownMemory(memory).text(memory.content))
     }
 
     private static let correct = Tool(
@@ -211,31 +223,12 @@ enum ProjectTools {
     ) { call in
         let id = try call.requiredName("id")
         let target = try await target(id, call)
-        let corrected = try await correctedMemories(by: target.subject, call)
         // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
         switch try await call.operations.forget(target, call.caller).value {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
         }
-        var lines = ["Forgotten. The user can undo this with: mneme revert \(id)"]
-        for old in corrected where try await call.operations.successor(of: old, call.caller) == nil {
-            lines.append(
-                "It had corrected \(MemoryLines.shortID(old.id)), which is current again; forget that too if it is wrong."
-            )
-        }
-        return joined(lines, nil)
-    }
-
-    /// Returns the memories that a memory supersedes directly.
-    private static func correctedMemories(
-        by correction: Memory?, _ call: ToolCall
-    ) async throws -> [Memory] {
-        guard let correction, let (memory, links) = try await call.find(correction.id) else { return [] }
-        var found: [Memory] = []
-        for link in links.filter({ $0.sourceID == memory.id && $0.relation == "supersedes" }).prefix(limitMax) {
-            if let old = try await call.find(link.targetID) { found.append(old.memory) }
-        }
-        return found
+        return .string("Forgotten. The user can undo this with: mneme revert \(id)")
     }
 
     /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an

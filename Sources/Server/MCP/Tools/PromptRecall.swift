@@ -41,7 +41,7 @@ enum PromptRecall {
         (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
         query.limit = 2 * limit
         let found = try await call.operations.recall(query, touches: false, reranks: false, call.caller).value
-        let hits = Array(found.hits.filter(\.isCurrentFact).prefix(limit))
+        let hits = Array(found.hits.filter(\.isCurrentFact).keepingBest(within: limit).prefix(limit))
         return try await hits + others.filter { other in !hits.contains { $0.memory.id == other.memory.id } }
     }
 }

@@ -1,6 +1,7 @@
 // The two text formats of a tool result: TOON, a table format that uses few tokens, and indented JSON.
 
 import JSON
+import Operations
 
 enum TOONTable: String {
     case compact = "toon_compact"
@@ -34,7 +35,8 @@ enum TOONTable: String {
 
     private static func table(_ name: String, _ columns: [String], _ rows: [JSONValue]) -> String {
         var text = "\(name)[\(columns.joined(separator: "|"))]:\n"
-        for row in rows {
+        for stored in rows {
+            let row = stored.adding("title", .string(ShownMemory(stored).title))
             text +=
                 columns.map { cell($0 == "agent_id" ? row["metadata"]?[$0] : row[$0]) }.joined(separator: "|") + "\n"
         }

@@ -148,8 +148,11 @@ struct Tool: Sendable {
         if effect == .reads, call.operations.isInFleet {
             call.caller.allowMissingShards(partial: call.arguments[Property.partial.name]?.boolValue)
         }
+        let warnings = RequestWarnings()
+        call.caller.warnings = warnings
         do {
-            let result = try await handler(call).adding("warning", arguments.warning.map { .string($0) })
+            let result = warnings.added(
+                to: try await handler(call).adding("warning", arguments.warning.map { .string($0) }))
             return text(of: result.naming(missingShards: call.caller.routing.missingShards?.names ?? []), call)
         } catch {
             // A misnamed argument is often the cause of the failure.

@@ -72,7 +72,7 @@ extension MemoryOperations {
         }
         // A text that was remembered for a limited time does not become permanent by a correction.
         var commandOptions = CommandOptions()
-        if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, DerivedTitle.isTitle(of: old) {
+        if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, ShownMemory(old).hasDerivedTitle {
             (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
         }
         if correction.tier == .long, store.expiresAt == nil { commandOptions.explicitExpiryIDs = [store.id] }

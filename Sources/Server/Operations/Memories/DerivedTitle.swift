@@ -24,14 +24,8 @@ public struct DerivedTitle: Sendable {
         text = start == content ? content : withHash
     }
 
-    /// Whether a memory's title was derived from its content, or from an earlier version of its content.
-    public static func isTitle(of memory: Memory) -> Bool {
-        isTitle(memory.title, of: memory.content, metadata: memory.metadataObject)
-    }
-
-    /// Like `isTitle(of:)`, for the fields of a response.
-    public static func isTitle(_ title: String, of content: String, metadata: JSONObject) -> Bool {
-        if DerivedTitle(of: content).matches(title) { return true }
+    /// Whether this is the title that the memory was given for its first text, and not one that was set since.
+    static func isRecorded(_ title: String, in metadata: JSONObject) -> Bool {
         guard let hash = metadata[MetadataKey.derivedTitle]?.stringValue else { return false }
         let unnumbered = title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
         let bare = unnumbered.replacing(/\s#[0-9a-f]{12}$/, with: "")

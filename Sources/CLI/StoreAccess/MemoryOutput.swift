@@ -1,4 +1,6 @@
+import APICodec
 import Client
+import ClusterTools
 import JSON
 
 /// Prints the text results of the memory commands, which have the same format for `mneme` and `ai-memory`.
@@ -6,11 +8,14 @@ import JSON
 /// Scripts parse these lines, so their format is that of v0.6.3. "Nothing found" goes to standard error.
 public enum MemoryOutput {
     /// Prints the result of `store`, and warns about `similarCount` possible contradictions.
-    public static func stored(id: String, tier: String, namespace: String, similarCount: Int) {
+    public static func stored(id: String, tier: String, namespace: String, similarCount: Int = 0) {
         write(["stored: \(id) [\(tier)] (ns=\(namespace))"])
         guard similarCount > 0 else { return }
         Console.error("warning: \(similarCount) similar memories found in same namespace (potential contradictions)")
     }
+
+    /// Prints a node's warning, if there is one.
+    public static func warn(_ warning: String?) { if let warning { Console.error("warning: " + warning) } }
 
     /// Warns if the answer of a fleet lacks shards.
     public static func warnOfMissingShards(in answer: JSONValue) {
@@ -38,8 +43,10 @@ public enum MemoryOutput {
     }
 
     /// Prints the result of `list`.
-    public static func listed(_ memories: [MemoryRecord]) {
-        rows(memories, unit: "memory(ies)", ifEmpty: "no memories stored")
+    public static func listed(_ memories: [MemoryRecord], in namespace: String? = nil) {
+        rows(
+            memories, unit: "memory(ies)",
+            ifEmpty: "no memories stored" + (namespace.map { " in the namespace '\($0)'" } ?? ""))
     }
 
     /// Prints the result of `search`.
@@ -52,7 +59,7 @@ public enum MemoryOutput {
         guard !memories.isEmpty else { return Console.error("no memories found for: \(context)") }
         let text = MemoryText.current
         for memory in memories {
-            Console.write(styled: text.recallLines(memory, barShowsScore: barShowsScore) + "\n")
+            Console.write(styled: text.recallLines(memory.withShownTitle, barShowsScore: barShowsScore) + "\n")
             write((memory.fields["explain"].map { ["  " + $0.text] } ?? []) + [""])
         }
         write(["\(memories.count) memory(ies) recalled [\(mode)]"])
@@ -60,8 +67,16 @@ public enum MemoryOutput {
 
     private static func rows(_ memories: [MemoryRecord], unit: String, ifEmpty message: String) {
         guard !memories.isEmpty else { return Console.error(message) }
-        write(memories.map(MemoryText.current.line) + ["", "\(memories.count) \(unit)"])
+        write(memories.map(\.withShownTitle).map(MemoryText.current.line) + ["", "\(memories.count) \(unit)"])
     }
 
     private static func write(_ lines: [String]) { Console.write(lines.map { $0.escapedLine + "\n" }.joined()) }
+}
+
+extension MemoryRecord {
+    package var withShownTitle: MemoryRecord {
+        var memory = self
+        memory.fields["title"] = .string(JSONValue.object(fields).shownTitle)
+        return memory
+    }
 }

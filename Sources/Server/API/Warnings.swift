@@ -1,0 +1,40 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// The member `warning` of responses.
+extension RouteCall {
+    private static let ignoredNamesMax = 10
+
+    /// Calls the handler of a write, and adds the warnings of its operation to the response.
+    func reportingWarnings(_ handler: Route.Handler) async throws -> APIResponse {
+        let warnings = RequestWarnings()
+        var caller = caller
+        caller.warnings = warnings
+        var response = try await handler(made(by: caller))
+        if !warnings.isEmpty { response.body = warnings.added(to: try JSONValue.parse(response.body)).encoded() }
+        return response
+    }
+
+    /// Returns a warning that names the fields which a route of version 1 ignores. Clients of v0.6.3 rely on its success.
+    /// - Parameter bodies: The objects that have the route's fields, unless these are in the query.
+    func ignoredFields(besides known: Shape, in bodies: [BodyFields]? = nil) -> JSONValue? {
+        func isUnknown(_ key: String) -> Bool { !known.members.contains { $0.name == key } }
+        var names = query.keys.filter { bodies != nil || isUnknown($0) }
+        for body in bodies ?? [] { names += body.keys.filter { isUnknown($0) && body.present($0) != nil } }
+        names.removeAll { $0.isEmpty || $0 == "partial" || Self.alwaysAllowed.contains($0) }
+        guard !names.isEmpty else { return nil }
+        let distinct = Set(names).sorted()
+        let shown = distinct.prefix(Self.ignoredNamesMax).map { "'\(Validation.shortened($0))'" }
+        return .string(
+            "ignored \(shown.joined(separator: ", "))\(distinct.count > shown.count ? " and others" : ""); valid fields "
+                + "of the \(bodies == nil ? "query" : "body"): \(known.members.map(\.name).joined(separator: ", "))")
+    }
+}
+
+extension Shape {
+    static let warning: Shape = [
+        "warning?": .text.described("Names ignored fields, or memories that have become current or outdated.")
+    ]
+}

@@ -1,0 +1,34 @@
+import JSON
+
+/// Decides how commands and tools show a memory as text: its current text once, and whether it was corrected.
+///
+/// A derived title repeats the text, and keeps the first text after an update. The console follows the same rule.
+public struct ShownMemory {
+    /// The title for formats that have a column for it. An outdated derived title gives way to that of the current text.
+    public let title: String
+    public let hasDerivedTitle: Bool
+
+    public init(_ memory: Memory) { self.init(memory.title, content: memory.content, metadata: memory.metadataObject) }
+
+    /// Takes a memory as a response has it.
+    public init(_ row: JSONValue) {
+        self.init(
+            row["title"]?.stringValue ?? "", content: row["content"]?.stringValue ?? "",
+            metadata: row["metadata"]?.objectValue ?? JSONObject())
+    }
+
+    private init(_ stored: String, content: String, metadata: JSONObject) {
+        let current = DerivedTitle(of: content)
+        let isCurrent = current.matches(stored)
+        hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
+        title = hasDerivedTitle && !isCurrent ? current.text : stored
+    }
+
+    /// Returns the content or a part of it, after the title if that says something else.
+    public func text(_ content: String) -> String { hasDerivedTitle ? content : "\(title): \(content)" }
+
+    /// Returns the mark of a memory that has a correction or a later fact with this id.
+    public static func mark(supersededBy: String? = nil, followedBy: String? = nil) -> String? {
+        supersededBy.map { "outdated: corrected by \($0)" } ?? followedBy.map { "may be outdated: see \($0)" }
+    }
+}
