@@ -82,6 +82,18 @@ import Testing
         #expect(await older.expect(503, Self.create, body, by: nil).text.contains("level 14"))
     }
 
+    @Test func `a provider may have only the metadata of RFC 8414`() async throws {
+        let issuer = JSONValue.string(provider.issuer + "oauth")
+        await node.expect(201, Self.create, provider.body(["issuer": issuer], agents: "oauth:*"), by: "root")
+        await signIn(200, try provider.token(["iss": issuer]))
+    }
+
+    @Test(arguments: [("groups=ops AND scope=mneme", true), ("groups=R AND D and scope=mneme", false)])
+    func `a rule that joins conditions in capitals gets a warning`(condition: String, warns: Bool) async {
+        let body = provider.body(["rules": [.string("read:ops if \(condition)")]])
+        expectSame(await node.expect(201, Self.create, body, by: "root")["warning"] != nil, warns)
+    }
+
     @Test func `a value may begin with an apostrophe`() throws {
         #expect(try !ClaimRule(parsing: "read:a if city='s-Hertogenbosch").hasStrayQuote)
     }

@@ -30,6 +30,8 @@ final class TestProvider: Sendable {
             switch request.target {
             case "/realm/.well-known/openid-configuration":
                 return state.discovery ?? .json(200, #"{"issuer":"\#(origin)/realm/","jwks_uri":"\#(origin)/keys"}"#)
+            case "/.well-known/oauth-authorization-server/realm/oauth":
+                return .json(200, #"{"issuer":"\#(origin)/realm/oauth","jwks_uri":"\#(origin)/keys"}"#)
             case "/keys":
                 return .json(200, #"{"keys":\#(JSONValue.array(state.seeds.map { keys[Int($0) - 1] }).text)}"#)
             default: return .json(404, "{}")

@@ -44,6 +44,11 @@ struct ClaimRule {
         conditions.contains { $0.value.prefix(1).contains(where: "\"“”„".contains) }
     }
 
+    /// Whether the text seems to join conditions by a word in capitals, which is read as part of a value.
+    static func hasCapitalOperator(_ text: String) -> Bool {
+        text.replacing(/"[^"]*"/, with: "").contains(/\s(?:AND|And|OR|Or)\s+[^\s=]+\s*=/)
+    }
+
     /// Returns `people/` for a rule with the pattern `people/{agent}/**`, and nil for one without the placeholder.
     static func personalPrefix(of text: String) -> String? {
         let parts = text.drop { $0 != ":" }.dropFirst().components(separatedBy: placeholder)

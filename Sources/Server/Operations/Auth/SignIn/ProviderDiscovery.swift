@@ -2,9 +2,13 @@ import JSON
 import MnemeHTTPClient
 import NIOPosix
 
-/// Fetches a provider's signing keys, as OpenID Connect Discovery 1.0 describes. It follows no redirects.
+/// Fetches a provider's signing keys, as OpenID Connect Discovery 1.0 or RFC 8414 describes. It follows no redirects.
 enum ProviderDiscovery {
-    struct Failure: Error { var text: String }
+    struct Failure: Error {
+        var text: String
+        /// The server works, but has no such document.
+        var isAbsent = false
+    }
 
     private static let timeout = Duration.seconds(5)
     private static let responseBytesMax = 1 << 20
@@ -22,8 +26,7 @@ enum ProviderDiscovery {
 
     static func keys(of issuer: String) async throws(Failure) -> [JSONWebKey] {
         let (deadline, isLocal) = (ContinuousClock.now + timeout, url(issuer)?.endpoint.isLoopback == true)
-        let location = issuer + (issuer.hasSuffix("/") ? "" : "/") + ".well-known/openid-configuration"
-        let configuration = try await document(at: location, isLocal: isLocal, until: deadline)
+        let (location, configuration) = try await metadata(of: issuer, isLocal: isLocal, until: deadline)
         guard configuration["issuer"]?.stringValue?.utf8.elementsEqual(issuer.utf8) == true else {
             throw Failure(text: "\(location) has the issuer \(configuration["issuer"].excerpt), not \"\(issuer)\"")
         }
@@ -34,6 +37,22 @@ enum ProviderDiscovery {
             throw Failure(text: "\(Validation.shortened(source)) is not a JSON Web Key Set")
         }
         return keys
+    }
+
+    /// Tries OpenID Connect's location, which follows the issuer's path, and then that of RFC 8414, which precedes it.
+    private static func metadata(
+        of issuer: String, isLocal: Bool, until deadline: ContinuousClock.Instant
+    ) async throws(Failure) -> (location: String, document: JSONValue) {
+        let base = issuer.hasSuffix("/") ? String(issuer.dropLast()) : issuer
+        let origin = base.split(separator: "/", omittingEmptySubsequences: false).prefix(3).joined(separator: "/")
+        let openID = base + "/.well-known/openid-configuration"
+        let oauth = origin + "/.well-known/oauth-authorization-server" + base.dropFirst(origin.count)
+        do { return (openID, try await document(at: openID, isLocal: isLocal, until: deadline)) } catch let first {
+            guard first.isAbsent else { throw first }
+            do { return (oauth, try await document(at: oauth, isLocal: isLocal, until: deadline)) } catch {
+                throw Failure(text: "\(first.text); \(error.text)")
+            }
+        }
     }
 
     /// - Parameter isLocal: Whether the provider is on loopback, where it needs no TLS.
@@ -56,9 +75,11 @@ enum ProviderDiscovery {
             throw Failure(text: "\(name): \(error)")
         }
         await connection.close()
-        guard response.status == 200 else { throw Failure(text: "\(name) responded with status \(response.status)") }
+        guard response.status == 200 else {
+            throw Failure(text: "\(name) responded with status \(response.status)", isAbsent: response.status < 500)
+        }
         do { return try JSONValue.parse(response.bodyBytes) } catch {
-            throw Failure(text: "\(name) is not JSON: \(error)")
+            throw Failure(text: "\(name) is not JSON: \(error)", isAbsent: true)
         }
     }
 }

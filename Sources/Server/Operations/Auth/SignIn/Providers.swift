@@ -120,6 +120,10 @@ extension MemoryOperations {
 
     /// Throws unless every shard can store the provider, and this node can get its signing keys.
     func requireUsable(_ provider: IdentityProvider, _ caller: Caller) async throws(OperationError) {
+        for rule in provider.rules where ClaimRule.hasCapitalOperator(rule) {
+            caller.warnings?.add(
+                "The rule '\(Validation.shortened(rule))' may match nobody: only 'and' in lower case joins conditions.")
+        }
         let level = provider.requiredLevel
         let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
         try await requireLevel(level, for: feature, caller)
