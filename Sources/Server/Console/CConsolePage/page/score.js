@@ -13,7 +13,7 @@ const present = (hit) => parts.filter(([name]) => hit.explain[name] > 0);
 /** One line for a list. */
 export function scoreLine(hit) {
   const { explain } = hit;
-  const scale = explain.nearness / Math.max(1, hit.score);
+  const scale = (explain.nearness * (explain.superseded ?? 1)) / Math.max(1, hit.score);
   return h('span.score', {}, h('b', {}, h('span.unseen', {}, 'score '), hit.score.toFixed(2)),
     bar(present(hit).map(([name]) => [explain[name] * scale, name])),
     present(hit).map(([name]) => h(`span.part.${name}`, {}, `${name} ${explain[name].toFixed(2)}`)));
@@ -27,5 +27,6 @@ export function scoreSum(hit) {
   return h('table.sum', {}, h('tbody', {},
     present(hit).map(([name, text]) => row(h(`span.part.${name}`, {}, name), decimal(explain[name]), text)),
     explain.nearness !== 1 && row('nearness', `× ${decimal(explain.nearness)}`, 'It is in a namespace further up.'),
+    explain.superseded && row('corrected', `× ${decimal(explain.superseded)}`, 'Its correction takes its place.'),
     row(h('b', {}, 'score'), h('b', {}, decimal(hit.score)), 'Comparable within this answer only.')));
 }
