@@ -21,7 +21,7 @@ import sample
 from stage import PATIENCE_SECONDS, ROOT, Node, Program, chromium, cluster, new_page, until
 
 PICTURES = pathlib.Path(os.environ.get("CONSOLE_PICTURES", ROOT / ".build/console-pictures"))
-PICTURES_OF_DOCS = {"console": "recall-light", "console-conflict": "conflict", "console-graph": "graph-light",
+PICTURES_OF_DOCS = {"console": "corrected-light", "console-conflict": "conflict", "console-graph": "graph-light",
                     "console-cluster": "cluster-dark", "console-history": "history-light",
                     "console-overview": "overview-light", "console-records": "record-light"}
 MARKUP = '<img src=x onerror="document.title=1"><b>&amp;</b>'
@@ -75,6 +75,7 @@ class Looking(Visit):
         # Scores are compared, and on a busy machine the reranker's usual budget would make them differ.
         cls.node = cls.enterClassContext(Node("--rerank-budget-ms", "10000"))
         sample.fill(cls.node)
+        sample.add_facts(cls.node)
         until("all vectors", lambda: (vectors := cls.node.status()["vectors"]) is None
               or vectors["count"] == vectors["memories"])
 
@@ -104,6 +105,16 @@ class Looking(Visit):
             self.sees("Node 1 leads")
             self.examine(f"node-{look}")
 
+    def test_a_corrected_fact_is_accessible_in_light_dark_and_narrow(self):
+        for look, options in LOOKS.items():
+            page = self.open(self.node.url, "memories?q=how+many+approvals+does+a+deploy+need", **options)
+            page.locator(".row", has_text="one approval").click()
+            expect(page.locator(".memory .outdated")).to_be_visible()
+            page.wait_for_timeout(1500)  # The start of the stream reloads the links, which the picture should have.
+            self.sees(re.compile("^superseded by$"))
+            expect(page.locator(".sum tr", has_text="corrected")).to_contain_text("× 0.500")
+            self.examine(f"corrected-{look}")
+
     def test_the_keyboard_finds_and_opens_a_memory_whose_score_is_that_of_the_api(self):
         page = self.open(self.node.url, "cluster")
         self.sees("Node 1 leads")
@@ -111,7 +122,7 @@ class Looking(Visit):
         expect(page.get_by_role("searchbox")).to_be_focused()
         page.keyboard.type("deploy tuesdays")
         expect(page.locator(".results")).to_have_attribute("data-query", "deploy tuesdays")
-        answer = self.node.call("GET", "recall?context=deploy+tuesdays&explain=true&touch=false&limit=25")
+        answer = self.node.call("GET", "recall?context=deploy+tuesdays&explain=true&touch=false&limit=25&later_facts=true")
         hit = answer["memories"][0]
         # The page reranks only after a pause in the typing, and not once a row has the focus.
         if answer["mode"].endswith("+rerank"):
@@ -206,6 +217,7 @@ class Changing(OwnNode):
             page.get_by_label("Tags").fill(" tools, light ,")
             page.keyboard.press("Control+Enter")
             expect(page.locator(".memory .content")).to_have_text("In the cellar")
+        expect(page.locator("#warning")).to_be_empty()
         self.sees("global has a memory with this title")
         page.once("dialog", lambda question: question.accept())
         self.press("Cancel")
@@ -405,7 +417,7 @@ class Sharing(OwnNode):
     """History, erasure, approvals of updates and leases."""
 
     def test_the_history_marks_changed_words_and_reverts(self):
-        memory_id = self.node.store("Deploy day", "We deploy on Tuesdays at 10:00 UTC.")
+        memory_id = self.node.remember("We deploy on Tuesdays at 10:00 UTC.")
         self.change(memory_id, "We deploy on Tuesdays at 14:00 UTC.", "grace")
         self.change(memory_id, "We deploy on Fridays at 14:00 UTC.", "ai:planner")
         for look, options in LOOKS.items():
@@ -519,10 +531,12 @@ class Reviewing(OwnNode):
         self.node.call("POST", "agents", {"agent_id": "ai:planner", "agent_type": "ai:planner", "capabilities": ["plan"]})
         sample.fill(self.node)
         sample.add_recent(self.node)
+        sample.add_facts(self.node)
         for look, options in LOOKS.items():
             page = self.open(self.node.url, **options)
             expect(page.locator(".expiring li").first).to_be_in_viewport()
-            expect(page.locator(".row .title").first).to_be_in_viewport()
+            expect(page.locator(".row").first).to_be_in_viewport()
+            self.sees("outdated: corrected by")
             self.examine(f"overview-{look}")
             page.locator(".row", has_text="Staging runbook").click()
             expect(page.locator(".markdown pre code")).to_have_css("font-family", re.compile("monospace"))
@@ -627,6 +641,163 @@ class Reviewing(OwnNode):
             self.assertGreater(page.evaluate(outside), 0)
             self.press("Fit")
             self.assertEqual(page.evaluate(outside), 0)
+
+
+class Facts(OwnNode):
+    """Memories from remember, update and correct."""
+
+    def edited(self, **fields):
+        memory_id = self.node.remember("The password is hunter2", **fields)
+        self.change(memory_id, "It is in the vault")
+        return memory_id
+
+    def corrected(self):
+        old = self.node.remember("The office is in Bonn")
+        return old, self.node.correct(old, "The office is in Graz")
+
+    def shows_current_text(self, selector):
+        expect(self.page.locator(selector)).to_contain_text("It is in the vault")
+        self.assertNotIn("hunter2", self.page.locator(selector).inner_html())
+
+    def test_a_remembered_text_is_shown_once_and_stays_text(self):
+        page = self.open(self.node.url, f"memories?id={self.node.remember(MARKUP)}")
+        self.assertEqual([page.locator(part).inner_text().count(MARKUP) for part in (".row", ".memory")], [1, 1])
+        expect(page.locator("main img")).to_have_count(0)
+
+    def test_titles_that_the_node_derives_are_hidden_without_web_crypto(self):
+        texts = ["x" * count for count in (55, 56, 64, 80, 81, 5000)] + ["Größe 😀", "語" * 40, "a\nb", "Step (2)"]
+        ids = [self.node.remember(text, tags=tags) for text in texts for tags in ([], ["other"])]
+        for text in texts:
+            ids.append(self.node.correct(self.node.remember(f"Before {len(ids)}"), text))
+        for memory_id in ids:
+            self.change(memory_id, "Edited")
+        # The third title is that of `mneme store`, which records no hash.
+        ids += [self.node.remember(texts[0]), self.node.store("Same", "Same"),
+                self.node.store(self.memory(ids[10])["title"] + "+", texts[5]),
+                self.node.store("Fix #0123456789ab", "Fix it"), self.node.store("The cache", "The cache is Redis")]
+        titles = self.open(self.node.url).evaluate("""async (memories) => {
+          delete Crypto.prototype.subtle;
+          const { shown } = await import(new URL('format.js', location.href));
+          return memories.map((memory) => shown(memory).title).filter(Boolean);
+        }""", [self.memory(memory_id) for memory_id in ids])
+        self.assertEqual(titles, ["Fix #0123456789ab", "The cache"])
+
+    def test_only_the_history_shows_a_text_that_was_edited_out(self):
+        other, memory_id = self.node.store("Other"), self.edited(ttl_secs=3600)
+        self.node.call("POST", "links", {"source_id": other, "target_id": memory_id})
+        self.node.call("POST", "namespaces", {"namespace": "ops", "id": self.edited(namespace="ops")}, "ada")
+        for section, part in [("memories", ".results"), ("memories", ".overview"), ("memories?q=vault", ".results"),
+                              (f"memories?id={other}", ".memory"), (f"graph?id={memory_id}", "main"), ("agents", "main"),
+                              ("namespaces?name=ops", "main")]:
+            with self.subTest(section):
+                self.open(self.node.url, section)
+                self.shows_current_text(part)
+        page = self.open(self.node.url, f"memories?id={memory_id}")
+        for action in ("Add a link", "Erase", "Delete"):
+            with self.subTest(action):
+                self.press(action)
+                self.shows_current_text("dialog")
+            self.press("Cancel")
+        self.node.call("POST", "archive", {"ids": [memory_id]}, "ada")
+        page.reload()
+        self.press("Restore")
+        self.shows_current_text("dialog")
+        self.assertEqual(page.locator(".memory").inner_text().count("hunter2"), 1)
+        self.open(self.node.url, "archive")
+        self.shows_current_text("main")
+        self.examine("archive-fact")
+        self.press("Restore It is in the vault")
+        self.shows_current_text(".notice.good")
+
+    def test_requests_show_the_current_text(self):
+        memory_id = self.edited(namespace="ops")
+        self.node.call("POST", "namespaces", {"namespace": "ops", "governance": {"write": "approve", "delete": "approve"}}, "grace")
+        self.node.remember("Tokens rotate", namespace="ops")
+        self.node.correct(memory_id, "Ask Grace")
+        self.node.call("PUT", f"memories/{memory_id}", {"tags": ["secret"]}, "ada")
+        self.node.call("DELETE", f"memories/{memory_id}", agent="ada")
+        page = self.open(self.node.url, "approvals")
+        self.shows_current_text("main")
+        expect(page.locator("legend")).to_have_text(["Tags", "Content"])
+        self.shows_current_text("li.card:has-text('Update') > .content")
+        self.examine("approvals-facts")
+        page.locator("li.card", has_text="Delete").get_by_role("button", name="Approve It is in the vault").click()
+        self.sees("approved and carried out")
+        page.get_by_role("radio", name="Approved").check()
+        self.sees("Approved by")
+        self.shows_current_text("main")
+
+    def test_an_edit_keeps_the_title_hidden_until_one_is_given(self):
+        memory_id = self.node.remember("The password is hunter2", metadata={"user": "ann"})
+        metadata = self.memory(memory_id)["metadata"]
+        page = self.open(self.node.url, f"memories?id={memory_id}")
+        self.press("Edit")
+        expect(page.get_by_label("Title")).to_have_value("")
+        page.get_by_label("Content").fill("It is in the vault")
+        self.press("Save")
+        self.shows_current_text(".results")
+        expect(page.locator(".memory > .content")).to_have_text("It is in the vault")
+        self.assertLessEqual(metadata.items(), self.memory(memory_id)["metadata"].items())
+        self.press("Edit")
+        page.get_by_label("Title").fill("Password")
+        self.press("Save")
+        expect(page.locator(".row .title, .memory h2")).to_have_text(["Password", "Password"])
+
+    def test_a_correction_marks_the_open_list_search_recall_and_memory(self):
+        old = current = self.node.remember("The office is in Bonn")
+        pages = [self.open(self.node.url, f"memories?id={old}&{query}") for query in ("", "q=Bonn&mode=search", "q=Bonn")]
+        for page in pages:
+            expect(page.locator(".row, .memory")).to_have_count(2)
+        for town in ("Graz", "Linz"):
+            current = self.node.correct(current, f"The office is in {town}")
+            for page in pages:
+                expect(page.locator(f".row[data-id='{old}'] .outdated, .memory .outdated")).to_have_text(
+                    [f"outdated: corrected by {current[:8]}"] * 2)
+        page.locator(".memory .outdated a").click()
+        expect(page.locator(".memory > .content")).to_have_text("The office is in Linz")
+        expect(page.locator(".memory .outdated")).to_have_count(0)
+
+    def test_a_list_does_not_wait_for_its_marks(self):
+        self.corrected()
+        page, held = self.open(self.node.url, "cluster"), []
+        page.route("**/*successors=true", lambda route: held.append(route))
+        with page.expect_request("**/*successors=true"):
+            page.get_by_role("link", name="Memories").click()
+        expect(page.locator(".row")).to_have_count(2)
+        self.assertEqual(len(held), 1)
+        held[0].abort()
+
+    def test_recall_ranks_as_the_command_does(self):
+        node, question = self.enterContext(Node("--rerank-budget-ms", "10000")), "what do unit tests run with"
+        old, new = map(node.remember, ["Unit tests run with Jest", "We moved the unit tests from Jest to Vitest"])
+        until("both vectors", lambda: (node.status()["vectors"] or {}).get("count") == 2)
+        command = self.enterContext(Program("recall", question, "--json", "--no-touch", "--endpoints", node.url))
+        hits = json.loads(command.printed(r"(\{.*\})\n"))["memories"]
+        page = self.open(node.url, f"memories?q={question}")
+        expect(page.locator(".row .excerpt")).to_have_text([hit["content"] for hit in hits])
+        page.locator(f".row[data-id='{old}']").click()
+        expect(page.locator(".outdated:visible")).to_have_text([f"may be outdated: see {new[:8]}"] * 2)
+        self.examine("followed")
+
+    def test_deleting_a_correction_warns_that_the_earlier_text_is_current(self):
+        old, new = self.corrected()
+        page = self.open(self.node.url, f"memories?id={new}")
+        self.sees("outdated: corrected by")
+        self.press("Delete")
+        self.press("Delete")
+        expect(page.locator("#warning")).to_contain_text(old)
+        expect(page.locator("#warning")).to_contain_text("current again")
+        expect(page.locator(".outdated:visible")).to_have_count(0)
+        self.examine("warning")
+        self.press("Dismiss")
+        expect(page.locator("#warning")).to_be_empty()
+
+    def test_the_node_ignores_no_field_of_the_page(self):
+        for query, path in [("", "memories?namespace"), ("q=a&mode=search", "search"), ("q=a", "recall")]:
+            page = self.open(self.node.url, "cluster")
+            with page.expect_response(lambda response: f"/api/v1/{path}" in response.url) as answer:
+                page.goto(f"{self.node.url}/console/#/memories?namespace=a&tier=long&agent=a&tag=a&{query}")
+            self.assertEqual([answer.value.status, answer.value.json().get("warning")], [200, None])
 
 
 class Markdown(OwnNode):

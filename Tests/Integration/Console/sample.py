@@ -111,6 +111,14 @@ def add_recent(node):
         node.call("POST", "forget", {"namespace": namespace}, "ada")
 
 
+def add_facts(node):
+    """Remembered texts, of which one is updated and one corrected."""
+    cache = node.remember("The cache is Redis 6", "ai:reviewer", namespace="acme/eng")
+    node.call("PUT", f"memories/{cache}", {"content": "The cache is Valkey 8"}, "ai:reviewer")
+    old = node.remember("A production deploy needs one approval", "ai:planner", namespace="acme/eng/release")
+    node.correct(old, "A production deploy needs two approvals", "grace")
+
+
 def add_records(node):
     steps = [{"op": "put", "space": space, "key": key, "value": value, "text": " ".join(value.get("likes", [key]))}
              for space, key, value in RECORDS]

@@ -88,6 +88,12 @@ class Node(Program):
     def store(self, title, content="Some text.", agent="ada", **fields):
         return self.call("POST", "memories", {"title": title, "content": content, **fields}, agent).get("id")
 
+    def remember(self, content, agent="ada", **fields):
+        return self.call("POST", "/api/v2/remember", {"content": content, **fields}, agent).get("id")
+
+    def correct(self, memory_id, content, agent="ada"):
+        return self.call("POST", f"/api/v2/memories/{memory_id}/correct", {"content": content}, agent).get("id")
+
     def status(self):
         return self.call("GET", "/cluster/v1/status")
 

@@ -2,7 +2,7 @@
 // The section of agents: who has written lately, who is registered, and which API keys exist. It is read-only.
 import { get, optional } from './api.js';
 import { badge, card, h, heading, loader, memoryLink, table } from './dom.js';
-import { ago, number, shortened } from './format.js';
+import { ago, number, shortened, shown } from './format.js';
 import { agentLink, byAuthor } from './overview.js';
 
 /**
@@ -25,7 +25,8 @@ const note = (...text) => h('p.note', {}, text);
 async function writers(signal) {
   const { memories } = await get('/api/v1/memories', { order: 'updated', limit: recentRead }, signal);
   const rows = byAuthor(memories).map(([name, own]) =>
-    [agentLink(name), number(own.length), ago(own[0].updated_at), memoryLink(own[0].id, shortened(own[0].title, 60))]);
+    [agentLink(name), number(own.length), ago(own[0].updated_at),
+      memoryLink(own[0].id, shortened(shown(own[0]).label, 60))]);
   if (!rows.length) return note('No named agent has written a memory lately.');
   return [
     note(`The authors of the ${number(memories.length)} most recently changed memories.`),

@@ -21,7 +21,7 @@ export const theme = stored('localStorage', 'theme');
 /** `agent` is who the page acts as. `grants` is null unless a key proves that name. */
 export const caller = { agent: null, grants: null };
 
-/** Sends `refused` when the node wants another key, and `changed` after each write. */
+/** Sends `refused` when the node wants another key, and `changed` after each write, with its response as `detail`. */
 export const events = new EventTarget();
 
 export class APIError extends Error {
@@ -92,10 +92,13 @@ export async function* stream(path, query, signal, silenceMillisecondsMax) {
 export const memoryPath = (id, api = 'v1') => `/api/${api}/memories/${encodeURIComponent(id)}`;
 
 /** A memory with its `links`, the `version` that a write names to say which state it has seen, and its `shard`. */
-export async function memory(id, signal) {
-  const { body, version, shard } = await exchange('GET', memoryPath(id), { signal });
-  return { ...body.memory, links: body.links, version, shard };
+export async function memory(id, signal, query) {
+  const { body, version, shard } = await exchange('GET', memoryPath(id), { signal, query });
+  return { ...body.memory, links: body.links, superseded_by: body.successors?.at(-1), version, shard };
 }
+
+/** Like `memory`, and with `superseded_by` if it was corrected. */
+export const memoryWithCorrection = (id, signal) => memory(id, signal, { successors: true });
 
 /** For what is shown beside something else: resolves to null if it is gone or the key may not see it. */
 export const optional = (promise) => promise.catch((error) => {
@@ -104,8 +107,9 @@ export const optional = (promise) => promise.catch((error) => {
 });
 
 /** Looking at memories is no use of them, so it counts no access and prolongs no life. */
-export const recall = async (fields, signal) =>
-  (await lookUp('/api/v1/recall', { ...fields, explain: true, touch: false }, signal)).body;
+export const recall = async (fields, signal) => (await lookUp('/api/v1/recall', {
+  ...fields, explain: true, touch: false, later_facts: true, utc_offset_minutes: -new Date().getTimezoneOffset(),
+}, signal)).body;
 
 /** Asks whose key this is, without keeping it. A stale answer will do, as it has to work without a leader. */
 export const whoIs = async (secret) =>
@@ -124,7 +128,7 @@ export async function write(method, path, options = {}) {
   try {
     const answer = await exchange(method, path, { body, query, headers });
     unsettled = {};
-    events.dispatchEvent(new Event('changed'));
+    events.dispatchEvent(new CustomEvent('changed', { detail: answer.body }));
     return answer;
   } catch (error) {
     if (error.status > 0 && error.status < 500) unsettled = {};

@@ -2,7 +2,8 @@
 import { get, memory as readMemory, optional, write } from './api.js';
 import { comparison } from './comparison.js';
 import { badge, button, empty, fill, h, heading, loader, memoryLink, pager, place, problem, segments, toast } from './dom.js';
-import { agent, ago, counted, name } from './format.js';
+import { agent, ago, counted, name, shortID, shown } from './format.js';
+import { readHistory } from './history.js';
 import { keepCurrent } from './live.js';
 
 const pageRows = 20;
@@ -28,20 +29,30 @@ async function request(action, signal, decided) {
   const target = action.replaces ?? (action.memory_id && await optional(readMemory(action.memory_id, signal)));
   const isWrite = action.action_type === 'store' || action.action_type === 'update';
   const subject = isWrite ? action.payload : target ?? action.payload;
-  const title = name(subject.title) ?? target?.title ?? action.memory_id;
+  // Only the whole memory tells whether a title is derived. If its history cannot be read either, the id names it.
+  const stored = target ?? (action.memory_id && (await readHistory(action.memory_id, signal).catch(() => null))?.versions[0]);
+  const memory = isWrite ? { ...stored, ...subject } : stored;
+  const { title, label } = name(memory?.title) && name(memory.content) ? shown(memory) : { label: action.memory_id };
+  const content = name(subject.content) ?? (!title && name(memory?.content));
+  const id = target?.id ?? action.memory_id;
+  const caption = title ?? (id ? `Memory ${shortID(id)}` : 'New memory');
+  const isCompared = isWrite && action.replaces;
+  const showsContent = content && (!isCompared || (!title && content === target.content));
   const said = h('div');
-  const choice = (text, verb, kind) => button([text, h('span.unseen', {}, ` ${title}`)],
+  const choice = (text, verb, kind) => button([text, h('span.unseen', {}, ` ${label}`)],
     () => decide(action, verb).then(decided, (error) => fill(said, problem(error))), kind);
   const voters = action.approvals.map((vote) => vote.agent_id);
   const details = ['tier', 'priority', 'tags', 'expires_at', 'to_namespace', 'supersedes', 'archive_reason', 'metadata']
     .filter((key) => action.payload[key] !== undefined).map((key) => `${key}: ${JSON.stringify(action.payload[key])}`);
+  // Whoever approves a write must be able to see all that it stores.
+  if (isWrite && !title && subject.title && subject.title !== content) details.push(`title: ${JSON.stringify(subject.title)}`);
   return h('li.card', { 'data-id': action.id },
     h('p.meta', {}, badge(...kinds.get(action.action_type) ?? [action.action_type]),
       h('a', { href: place('namespaces', { name: action.namespace }) }, action.namespace),
       h('span', {}, 'asked by ', h('b', {}, agent(action.requested_by)), ' ', ago(action.requested_at))),
-    h('h2', { dir: 'auto' }, target ? memoryLink(target.id, title) : title),
-    isWrite && action.replaces ? comparison(action.replaces, action.payload, ['Stored now', 'Requested'])
-      : name(subject.content) && h('p.content', { dir: 'auto' }, subject.content),
+    h('h2', { dir: 'auto' }, target ? memoryLink(target.id, caption) : caption),
+    showsContent && h('p.content', { dir: 'auto' }, content),
+    isCompared && comparison(action.replaces, action.payload, ['Stored now', 'Requested']),
     details.length > 0 && h('details', {}, h('summary', {}, 'Other fields'), h('pre', {}, details.join('\n'))),
     isWaiting && action.memory_id && !target && h('p.notice.warn', {}, 'This memory is gone, or hidden from your key.'),
     voters.length > 0 && h('p.note', {}, `${counted(voters.length, 'vote')}: ${voters.join(', ')}`), said,

@@ -4,7 +4,7 @@ import { get, write } from './api.js';
 import {
   badge, button, empty, fill, h, heading, loader, memoryLink, pager, place, problem, rememberPlace, update,
 } from './dom.js';
-import { agent, ago } from './format.js';
+import { agent, ago, shown } from './format.js';
 import { keepCurrent } from './live.js';
 import { markdown } from './markdown.js';
 
@@ -25,14 +25,16 @@ function entry(memory, restored) {
   const said = h('div');
   const restore = () => write('POST', `/api/v1/archive/${encodeURIComponent(memory.id)}/restore`)
     .then(() => restored(memory), (error) => fill(said, problem(error)));
-  const text = markdown(memory.content);
+  const { title, label } = shown(memory);
+  const [text, isLong] = [markdown(memory.content), memory.content.length > foldedCharacters];
+  const start = isLong ? h('p', { dir: 'auto' }, label) : text;
   return h('li.card', { 'data-id': memory.id },
-    h('div.heading.unbroken', {}, h('h2', { dir: 'auto' }, memory.title),
-      button(['Restore', h('span.unseen', {}, ` ${memory.title}`)], restore)),
+    h('div.heading.unbroken', {}, title ? h('h2', { dir: 'auto' }, title) : start,
+      button(['Restore', h('span.unseen', {}, ` ${label}`)], restore)),
     h('p.meta', {}, badge(reasons.get(memory.archive_reason) || memory.archive_reason, 'warn'), ago(memory.archived_at),
       badge(memory.namespace), h('span', {}, agent((memory.metadata || {}).agent_id)),
       JSON.parse(memory.tags).map((/** @type {string} */ tag) => h('span', { dir: 'auto' }, `#${tag}`))),
-    memory.content.length > foldedCharacters ? h('details', {}, h('summary', {}, 'Text'), text) : text, said);
+    isLong ? h('details', {}, h('summary', {}, 'Text'), text) : title && text, said);
 }
 
 /**
@@ -49,7 +51,7 @@ export function archiveView(parameters, signal) {
   };
   /** @param {Archived} memory */
   const restored = (memory) => {
-    update(outcome, h('p.notice.good', {}, memoryLink(memory.id, memory.title), ' is restored.'));
+    update(outcome, h('p.notice.good', {}, memoryLink(memory.id, shown(memory).label), ' is restored.'));
     turn(cursors);
   };
   const show = loader(list, signal, async (/** @type {AbortSignal} */ asking) => {

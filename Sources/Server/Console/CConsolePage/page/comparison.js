@@ -2,6 +2,7 @@
 // Shows the fields in which two versions of a memory differ, side by side and with the differing words marked.
 import { difference } from './difference.js';
 import { h } from './dom.js';
+import { shown } from './format.js';
 
 /** @typedef {Record<string, any>} Fields The fields of a memory, as the API names them. */
 
@@ -10,16 +11,20 @@ const labels = {
   confidence: 'Confidence', metadata: 'Metadata',
 };
 
+/** Authors are shown beside each version, and the other members are the node's bookkeeping. */
+const hiddenMetadata = ['agent_id', 'updated_by', 'derived_title', 'mneme_stated'];
+
 /**
- * Returns a field as text. Authors are left out of the metadata, because they are shown beside each version.
+ * Returns a field as text.
  * @param {Fields} memory
  * @param {string} name
  */
 function fieldText(memory, name) {
   const value = memory[name];
+  if (name === 'title') return shown(memory).title || '';
   if (name === 'tags') return (value || []).join(', ');
   if (name !== 'metadata') return String(value);
-  return Object.entries(value || {}).filter(([key]) => key !== 'agent_id' && key !== 'updated_by')
+  return Object.entries(value || {}).filter(([key]) => !hiddenMetadata.includes(key))
     .map(([key, member]) => `${key}: ${JSON.stringify(member)}`).sort().join('\n');
 }
 
@@ -39,8 +44,8 @@ const side = (label, runs, tag) => h('div.version', {}, h('p.label', {}, label),
  */
 export function comparison(before, after, names) {
   const groups = Object.entries(labels)
-    .filter(([name]) => after[name] !== undefined && after[name] !== null)
-    .map(([name, label]) => [label, fieldText(before, name), fieldText(after, name)])
+    .filter(([name]) => after[name] !== undefined && after[name] !== null && after[name] !== before[name])
+    .map(([name, label]) => [label, fieldText(before, name), fieldText({ ...before, ...after }, name)])
     .filter(([, left, right]) => left !== right)
     .map(([label, left, right]) => {
       const [removed, added] = difference(left, right);

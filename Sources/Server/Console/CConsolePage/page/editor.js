@@ -2,15 +2,18 @@
 import { get, memoryPath, optional, write } from './api.js';
 import { conflict } from './conflict.js';
 import { button, field, formDialog, h, select, toast } from './dom.js';
-import { agent, ago } from './format.js';
+import { agent, ago, shown } from './format.js';
 
 const labels = { title: 'Title', content: 'Content', namespace: 'Namespace', tags: 'Tags', tier: 'Tier', priority: 'Priority' };
 const tiers = [['short', 'Short: hours'], ['mid', 'Mid: days'], ['long', 'Long: no end']];
 export const waitsForApproval = 'The policy of this namespace asks for approval. Your request waits under Approvals.';
 
+/** Without `derived_title`, a derived title shows once the text differs, so the editor has to offer it. */
+const editedTitle = (memory) => (memory.metadata?.derived_title ? shown(memory).title ?? '' : memory.title);
+
 /** The fields as their controls would hold them, which changes line ends. So a field that nobody touches is not sent. */
 const texts = (memory) => ({
-  title: memory.title.replace(/[\r\n]/g, ''), content: memory.content.replace(/\r\n?/g, '\n'),
+  title: editedTitle(memory).replace(/[\r\n]/g, ''), content: memory.content.replace(/\r\n?/g, '\n'),
   namespace: memory.namespace, tags: memory.tags.join(', '), tier: memory.tier, priority: String(memory.priority),
 });
 
@@ -37,11 +40,14 @@ function form(memory) {
   const set = (values) => Object.entries(values).forEach(([name, value]) => { controls[name].value = value; });
   const first = texts(memory);
   set(first);
+  const isUntitled = Boolean(memory.id) && !first.title;
+  controls.title.required = !isUntitled;
   // The store never lowers a tier.
   const rank = memory.id ? tiers.findIndex(([tier]) => tier === memory.tier) : 0;
   for (const option of [...controls.tier.options].slice(0, rank)) option.disabled = true;
   const content = [
-    labelled('title'), labelled('content'),
+    labelled('title', isUntitled && 'Optional. Until you give one, the stored title keeps the start of the first text.'),
+    labelled('content'),
     h('div.columns', {}, labelled('namespace'), labelled('tags', 'Separated by commas'), labelled('tier'),
       labelled('priority', 'From 1 to 10')),
   ];
@@ -110,6 +116,7 @@ export function editMemory(memory, done) {
       conflictDialog(base, typed, error.body.current, (chosen, saves) => {
         base = { ...error.body.current, version: error.version };
         set(chosen);
+        controls.title.required = Boolean(editedTitle(base));
         if (saves) controls.title.form.requestSubmit();
         else controls.content.focus();
       });
@@ -133,7 +140,7 @@ export function deleteMemory(memory, done) {
     toast(answer.isPending ? waitsForApproval : 'The memory is deleted.');
     done(memory.id);
   };
-  const content = h('p', {}, h('b', { dir: 'auto' }, memory.title),
+  const content = h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
     ' and its links will be deleted. You can restore the memory from its history, but not the links.');
   formDialog({ title: 'Delete this memory?', content, action: 'Delete', submit, isDangerous: true });
 }

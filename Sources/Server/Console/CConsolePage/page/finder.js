@@ -1,8 +1,8 @@
 // Finds memories while somebody types, and lists all of them by pages while nothing is typed.
-import { get, recall } from './api.js';
+import { get, memoryWithCorrection, recall } from './api.js';
 import { badge, empty, fill, h, loader, pager, segments, select, update } from './dom.js';
-import { agent, ago, counted, expiry, shortened, total } from './format.js';
-import { keepCurrent } from './live.js';
+import { agent, ago, counted, expiry, outdated, shortened, shown, total } from './format.js';
+import { afterChanges, concernsCorrections, keepCurrent } from './live.js';
 import { markdown } from './markdown.js';
 import { scoreLine } from './score.js';
 
@@ -36,7 +36,7 @@ async function ask(state, cursor, searched, rerank, signal) {
   const filter = author && writtenBy(author);
   const found = (count) => (count === pageRows ? `The best ${count}` : counted(count, 'result'));
   if (state.mode === 'recall') {
-    const fields = { ...filters, filter, context: text, rerank, utc_offset_minutes: -new Date().getTimezoneOffset() };
+    const fields = { ...filters, filter, context: text, rerank };
     const { memories, mode, reranked } = await recall(fields, signal);
     const by = (mode.startsWith('hybrid') ? 'words and meaning' : 'words') + (mode.endsWith('+rerank') ? ', reranked' : '');
     return { memories, summary: `${found(memories.length)} by ${by}`, isReranked: reranked !== undefined };
@@ -74,11 +74,47 @@ function excerpt(content, pattern) {
   return start && start <= first ? `… ${from(start)}` : from(0);
 }
 
-function row(memory, pattern, href, onclick) {
+/**
+ * Marks the corrected memories of a list or a search, for which only recall has a field. Each costs a request, so
+ * `check()` asks for one row at a time, and keeps the answer until a change concerns it.
+ */
+function corrections(results, signal) {
+  const [known, asked] = [new Map(), new Set()];
+  let isRunning = false;
+  const marks = () => [...results.querySelectorAll('[data-corrected]')];
+  const unasked = () => marks().map((mark) => mark.dataset.corrected).find((id) => !asked.has(id));
+  const check = async () => {
+    if (isRunning) return;
+    isRunning = true;
+    for (let id; !signal.aborted && (id = unasked());) {
+      asked.add(id);
+      try {
+        known.set(id, outdated(await memoryWithCorrection(id, signal)));
+      } catch (error) {
+        if (error.status === 403 || error.status === 404) continue;
+        // The next check asks again.
+        asked.delete(id);
+        break;
+      }
+      for (const mark of marks()) update(mark, known.get(mark.dataset.corrected));
+    }
+    isRunning = false;
+  };
+  afterChanges(signal, concernsCorrections, () => {
+    asked.clear();
+    return check();
+  });
+  const mark = (memory) => (memory.explain ? h('span.badge.warn.outdated', {}, outdated(memory))
+    : h('span.badge.warn.outdated', { 'data-corrected': memory.id }, known.get(memory.id)));
+  return { mark, check };
+}
+
+function row(memory, mark, pattern, href, onclick) {
+  const { title } = shown(memory);
   return h('li', {}, h('a.row', { href, onclick, 'data-id': memory.id },
-    h('span.title', { dir: 'auto' }, marked(shortened(memory.title, excerptCharacters), pattern)),
+    title && h('span.title', { dir: 'auto' }, marked(shortened(title, excerptCharacters), pattern)),
     h('span.excerpt', { dir: 'auto' }, marked(excerpt(memory.content, pattern), pattern)),
-    h('span.meta', {}, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
+    h('span.meta', {}, mark, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
       h('span', {}, memory.tier), expiry(memory.expires_at),
       memory.tags.slice(0, tagsShown).map((tag) => h('span.tag', { dir: 'auto' }, `#${shortened(tag, 30)}`)),
       memory.tags.length > tagsShown && h('span', {}, `+${memory.tags.length - tagsShown}`)),
@@ -92,7 +128,7 @@ function nothing(state, isFirstPage) {
     return empty('No memories here', 'Names and tags are matched whole. A namespace includes all below it.');
   }
   return empty('No memories yet', 'Ask your agent to remember something, or run ',
-    h('code', {}, 'mneme store -T Title -c Text'));
+    h('code', {}, 'mneme remember "Some fact"'));
 }
 
 /** Lets the arrows move between the search field and the rows. */
@@ -140,6 +176,7 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
   };
   const [results, summary] = [h('div.results', { tabindex: -1 }), h('p.summary', { role: 'status' })];
   let [cursors, chosenID, searched, nodeReranks] = [[''], null, {}, false];
+  const corrected = corrections(results, signal);
   const mark = (element) => {
     for (const link of element.querySelectorAll('a.row')) link.ariaCurrent = String(link.dataset.id === chosenID);
     return element;
@@ -166,7 +203,8 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
     // Rows are not reordered under somebody who has gone on to them.
     if (isDraft) setTimeout(() => !asking.aborted && document.activeElement === input && refresh(), pauseMilliseconds);
     const pattern = wordPattern(state.q);
-    const rows = answer.memories.map((memory) => row(memory, pattern, href(memory, state), open(memory)));
+    const rows = answer.memories.map((memory) => row(memory, corrected.mark(memory), pattern, href(memory, state), open(memory)));
+    setTimeout(() => asking.aborted || corrected.check(), isTyping ? pauseMilliseconds : 0);
     update(summary, answer.summary);
     results.dataset.query = state.q;
     if (!isLive) results.scrollTop = 0;
@@ -181,7 +219,7 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
   refresh();
   // Ranking is expensive, so results are reloaded only if one of them has changed.
   const concerns = (change) => !change.kind.startsWith('record')
-    && (!state.q.trim() || Boolean(results.querySelector(`[data-id="${CSS.escape(change.id)}"]`)));
+    && (!state.q.trim() || [change.id, change.target_id].some((id) => id && results.querySelector(`[data-id="${CSS.escape(id)}"]`)));
   keepCurrent(results, signal, concerns, () => refresh.content(false, true));
   const onkeydown = (event) => moveFocus(event, input, results);
   const choose = (id) => {

@@ -62,3 +62,62 @@ export const agent = (value) =>
   (name(value)?.startsWith('anonymous:') ? 'anonymous' : name(value)?.replace(/:pid-.*/s, '') ?? null);
 
 export const relation = (text) => text.replaceAll('_', ' ');
+
+export const shortID = (id) => id.slice(0, 8);
+
+const utf8 = (text) => new TextEncoder().encode(text);
+const primes = [];
+for (let next = 2; primes.length < 64; next++) if (primes.every((prime) => next % prime)) primes.push(next);
+const fractionBits = (root) => Uint32Array.from(primes, (prime) => (root(prime) % 1) * 2 ** 32);
+const [initialHash, roundConstants] = [fractionBits(Math.sqrt).slice(0, 8), fractionBits(Math.cbrt)];
+const rotated = (word, bits) => (word >>> bits) | (word << (32 - bits));
+
+/** The first 12 digits of a text's SHA-256. A page that is served over plain HTTP has no `crypto.subtle`. */
+function textHash(text) {
+  const message = utf8(text);
+  const padded = new Uint8Array(Math.ceil((message.length + 9) / 64) * 64);
+  const view = new DataView(padded.buffer);
+  padded.set(message);
+  padded[message.length] = 0x80;
+  view.setUint32(padded.length - 4, message.length * 8);
+  const [hash, words] = [initialHash.slice(), new Int32Array(64)];
+  const sigma = (word, a, b, c) => rotated(word, a) ^ rotated(word, b) ^ (word >>> c);
+  const sum = (word, a, b, c) => rotated(word, a) ^ rotated(word, b) ^ rotated(word, c);
+  for (let block = 0; block < padded.length; block += 64) {
+    let [a, b, c, d, e, f, g, last] = hash;
+    for (let round = 0; round < 64; round++) {
+      words[round] = round < 16 ? view.getInt32(block + 4 * round)
+        : words[round - 16] + sigma(words[round - 15], 7, 18, 3) + words[round - 7] + sigma(words[round - 2], 17, 19, 10);
+      const first = last + sum(e, 6, 11, 25) + ((e & f) ^ (~e & g)) + roundConstants[round] + words[round];
+      const second = sum(a, 2, 13, 22) + ((a & b) ^ (a & c) ^ (b & c));
+      [a, b, c, d, e, f, g, last] = [(first + second) | 0, a, b, c, (d + first) | 0, e, f, g];
+    }
+    [a, b, c, d, e, f, g, last].forEach((word, index) => { hash[index] += word; });
+  }
+  return Array.from(hash, (word) => word.toString(16).padStart(8, '0')).join('').slice(0, 12);
+}
+
+/** Whether the title was made from the text, or from an earlier one. It follows the node's `DerivedTitle`. */
+function hasDerivedTitle({ title, content, metadata }) {
+  const unnumbered = title.replace(/\s\((?:\d|[0-9a-f-]{36})\)$/, '');
+  const forms = [title, unnumbered, unnumbered.replace(/\s#[0-9a-f]{12}\+*$/, '')];
+  const recorded = name(metadata?.derived_title);
+  if (forms.includes(content)) return true;
+  if (recorded && forms.some((form) => form.endsWith(` #${recorded}`) || textHash(form) === recorded)) return true;
+  return / #[0-9a-f]{12}/.test(title) && title.includes(` #${textHash(content)}`);
+}
+
+/**
+ * Decides how every view shows a memory. `title` is null if it was derived, because it then repeats the text, or keeps
+ * one that was edited out. `label` names the memory where its text is not shown.
+ */
+export function shown(memory) {
+  const title = hasDerivedTitle(memory) ? null : memory.title;
+  return { title, label: title ?? shortened(memory.content.trim(), 120).replace(/\s+/g, ' ') };
+}
+
+/** Says that a memory is or may be outdated, or is null. `refer(id)` shows the newer memory. */
+export function outdated(memory, refer = shortID) {
+  if (memory.superseded_by) return ['outdated: corrected by ', refer(memory.superseded_by)];
+  return memory.followed_by ? ['may be outdated: see ', refer(memory.followed_by)] : null;
+}

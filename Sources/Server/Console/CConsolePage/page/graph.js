@@ -1,7 +1,7 @@
 // The section of the graph: the links around one memory as they stood at a time, above the spans of all of them.
 import { badge, card, empty, fill, h, heading, loader, memoryLink, place, svg, table } from './dom.js';
 import { finder } from './finder.js';
-import { counted, day, moment, relation, shortened } from './format.js';
+import { counted, day, moment, relation, shortened, shown } from './format.js';
 import { memoriesMax, neighbourhood } from './neighbourhood.js';
 import { zoomable } from './zoom.js';
 
@@ -43,10 +43,11 @@ function curve(span, box) {
 
 /** The label is HTML, which wraps a long title and ends it with an ellipsis. */
 function nodeBox({ memory, x, y, column }, { width, height }) {
-  return svg('a', { href: place('graph', { id: memory.id }), class: column ? 'box' : 'box first', 'aria-label': memory.title },
-    svg('title', {}, memory.title), svg('rect', { x, y, width, height, rx: 9 }),
+  const { label } = shown(memory);
+  return svg('a', { href: place('graph', { id: memory.id }), class: column ? 'box' : 'box first', 'aria-label': label },
+    svg('title', {}, label), svg('rect', { x, y, width, height, rx: 9 }),
     svg('foreignObject', { x, y, width, height },
-      h('div', {}, h('p.name', { dir: 'auto' }, memory.title), h('p.small', {}, memory.namespace))));
+      h('div', {}, h('p.name', { dir: 'auto' }, label), h('p.small', {}, memory.namespace))));
 }
 
 /** Returns the `frame` with the picture, its `controls`, and `showAt(time)`. */
@@ -73,7 +74,7 @@ function picture(nodes, spans) {
 function spanTable(spans, start, end) {
   const share = (time) => `${((Math.min(time, end) - start) / (end - start)) * 100}%`;
   const [states, needles] = [spans.map(() => h('span')), spans.map(() => h('span.needle'))];
-  const title = ({ memory }) => memoryLink(memory.id, shortened(memory.title, 60));
+  const title = ({ memory }) => memoryLink(memory.id, shortened(shown(memory).label, 60));
   const rows = spans.map((span, index) => {
     const words = `from ${moment(span.from)}${span.until === Infinity ? '' : ` until ${moment(span.until)}`}`;
     return [
@@ -115,7 +116,7 @@ function timeLine({ nodes, spans, isCut }) {
   return h('div.stack', {},
     isCut && h('p.notice.warn', {}, `These are the nearest ${memoriesMax} memories. Choose one to go on from there.`),
     h('section.card', {},
-      h('div.heading', {}, h('h2', {}, 'Around ', memoryLink(nodes[0].memory.id, nodes[0].memory.title)), parts[0].controls),
+      h('div.heading', {}, h('h2', {}, 'Around ', memoryLink(nodes[0].memory.id, shown(nodes[0].memory).label)), parts[0].controls),
       parts[0].frame, h('div.heading', {}, said, h('span.meta', {}, legend)), slider),
     card('When each link was valid', parts[1].element,
       spans.length > spansShownMax && h('p.note', {}, `These are the first ${spansShownMax} of ${spans.length}.`)));
@@ -131,9 +132,9 @@ export function graphView(parameters, signal) {
   const content = h('div');
   loader(content, signal, async (asking) => {
     const found = await neighbourhood(parameters.id, asking);
-    const { id, title } = found.nodes[0].memory;
+    const { memory } = found.nodes[0];
     return found.spans.length ? timeLine(found)
-      : h('div.card', {}, empty('No links', memoryLink(id, title), ' is not linked to another memory.'));
+      : h('div.card', {}, empty('No links', memoryLink(memory.id, shown(memory).label), ' is not linked to another memory.'));
   })();
   return h('div.page', {}, heading('Graph', 'Links up to two steps away. Move the slider to see how they stood earlier.',
     h('a', { href: place('graph') }, 'Choose another memory')), content);

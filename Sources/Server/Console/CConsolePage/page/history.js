@@ -5,7 +5,7 @@ import { comparison } from './comparison.js';
 import { badge, button, fill, formDialog, h, problem, toast } from './dom.js';
 import { waitsForApproval } from './editor.js';
 import { eraseButton } from './erasure.js';
-import { agent, ago } from './format.js';
+import { agent, ago, shortID, shown } from './format.js';
 import { markdown } from './markdown.js';
 
 /**
@@ -16,6 +16,15 @@ import { markdown } from './markdown.js';
  */
 
 const versionsAtOnce = 5;
+
+/**
+ * The heading above a memory's text. Without a title, only screen readers get one.
+ * @param {Fields} memory
+ */
+export function memoryHeading(memory) {
+  const { title } = shown(memory);
+  return title ? h('h2', { dir: 'auto' }, title) : h('h2.unseen', {}, `Memory ${shortID(memory.id)}`);
+}
 
 /**
  * Reads one version more than is shown, because each is compared with the one before it.
@@ -41,14 +50,14 @@ function revert(id, version, current, changed) {
       changed(id);
       throw new Error('This memory was changed since you opened it, so it was not reverted. Cancel, and look again.');
     });
-    const result = answer.isPending ? waitsForApproval : `The memory is ${current ? 'reverted' : 'restored'}.`;
-    toast(answer.body.warning ? `${result} Warning: ${answer.body.warning}.` : result);
+    toast(answer.isPending ? waitsForApproval : `The memory is ${current ? 'reverted' : 'restored'}.`);
     changed(id);
   };
+  const { title } = shown(version);
   const content = current
     ? [h('p.note', {}, 'The current text stays in the history.'),
       comparison(current, version, ['Now', 'After reverting'])]
-    : [h('p.strong', { dir: 'auto' }, version.title), h('p.content', { dir: 'auto' }, version.content)];
+    : [title && h('p.strong', { dir: 'auto' }, title), h('p.content', { dir: 'auto' }, version.content)];
   const action = current ? 'Revert' : 'Restore';
   formDialog({ title: `${action} this memory?`, content, action, submit, kind: '.wide', isDangerous: false });
 }
@@ -79,15 +88,17 @@ export function versionList({ id, versions, next }, current, signal, changed) {
     fill(rest, next && button('Show older versions', addPage));
   };
   const addPage = () => {
-    const [shown, before] = [list.children.length, next];
+    const [count, before] = [list.children.length, next];
     if (before === null) return;
+    // A live update would fold the list again.
+    list.classList.add('unfolded');
     readHistory(id, signal, before).then((page) => {
       // A double click requests the same page twice.
       if (next !== before) return;
       versions = [...versions, ...page.versions];
       next = page.next;
       addRows();
-      (list.children[shown] || list.lastChild).focus();
+      (list.children[count] || list.lastChild).focus();
     }, (error) => fill(rest, problem(error), button('Show older versions', addPage)));
   };
   addRows();
@@ -105,8 +116,8 @@ export function removedMemory(history, signal, changed) {
   return h('article.memory', {},
     h('div.heading', {}, h('span.crumb', {}, last.namespace), h('div.actions', {},
       button(state === 'deleted' ? 'Undo the delete' : 'Restore', () => revert(id, last, null, changed)),
-      eraseButton(id, last.title, changed))),
-    h('h2', { dir: 'auto' }, last.title),
+      eraseButton(id, shown(last).label, changed))),
+    memoryHeading(last),
     h('p.notice.warn.byline', {}, `This memory was ${state}`, remover && ` by ${remover}`,
       removed && [' ', ago(removed.at)], '.'),
     markdown(last.content),

@@ -3,7 +3,7 @@
 import { get, recall, write } from './api.js';
 import { badge, field, formDialog, h, loader, select, toast } from './dom.js';
 import { waitsForApproval } from './editor.js';
-import { relation, shortened } from './format.js';
+import { relation, shortened, shown } from './format.js';
 
 /** @typedef {import('./overview.js').Memory} Memory */
 
@@ -21,7 +21,7 @@ export function makeLink(memory, changed) {
   /** @param {Memory} other */
   const choice = (other) => h('label.check', {},
     h('input', { type: 'radio', name: 'target', value: other.id, required: true }),
-    h('span', { dir: 'auto' }, shortened(other.title, 120), ' ', badge(other.namespace)));
+    h('span', { dir: 'auto' }, shortened(shown(other).label, 120), ' ', badge(other.namespace)));
   const show = loader(choices, closed.signal, async (/** @type {AbortSignal} */ signal) => {
     const [context, limit] = [words.value.trim(), choicesShown + 1];
     const { memories } = await (context ? recall({ context, limit, rerank: false }, signal)
@@ -38,7 +38,7 @@ export function makeLink(memory, changed) {
     changed(memory.id);
   };
   const content = [
-    h('p.strong', { dir: 'auto' }, memory.title), field('Relation', kind, null),
+    h('p.strong', { dir: 'auto' }, shown(memory).label), field('Relation', kind, null),
     field('Find the other memory', words, null), choices,
   ];
   formDialog({ title: 'Add a link', content, action: 'Link', submit, kind: '', isDangerous: false })

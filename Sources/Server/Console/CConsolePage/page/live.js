@@ -3,7 +3,7 @@
 import { events, stream } from './api.js';
 import { fill, problem } from './dom.js';
 
-/** @typedef {{kind: string, id: string, namespace: string | null, key?: string}} Change */
+/** @typedef {{kind: string, id: string, namespace: string | null, key?: string, relation?: string}} Change */
 
 /** The node sends its position every 10 seconds, so a silence this long means a broken connection. */
 const silenceMillisecondsMax = 45 * 1000;
@@ -13,6 +13,13 @@ const reloadMilliseconds = 500;
 
 /** @param {number} milliseconds */
 const sleep = (milliseconds) => new Promise((resume) => setTimeout(resume, milliseconds));
+
+/**
+ * Whether a change may alter which memory corrects another.
+ * @param {Change} change
+ */
+export const concernsCorrections = (change) => change.relation === 'supersedes'
+  || ['deleted', 'archived', 'restored', 'expired', 'purged', 'erased'].includes(change.kind);
 
 /** @type {Set<(change: Change | null) => void>} Listeners get null if anything may have changed. */
 const listeners = new Set();

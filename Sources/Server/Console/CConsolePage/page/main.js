@@ -56,7 +56,18 @@ function route() {
   return show(name[0].toUpperCase() + name.slice(1), (signal) => sections.get(name)(parameters, signal));
 }
 
+/** Shows the warning of a write until it is dismissed, or until the next write. An erasure's dialog shows its own. */
+function showWarning({ warning, erasure }) {
+  const dismiss = () => {
+    fill(byID('warning'));
+    main.focus({ preventScroll: true });
+  };
+  fill(byID('warning'), warning && !erasure
+    && h('div.notice.warn.heading.unbroken', {}, h('p', {}, `Warning: ${warning}`), button('Dismiss', dismiss)));
+}
+
 async function start() {
+  fill(byID('warning'));
   isSignedIn = false;
   session.abort();
   showInterruption(false);
@@ -116,6 +127,7 @@ document.addEventListener('keydown', (event) => {
   else location.hash = '#/memories';
 });
 events.addEventListener('changed', countWaiting);
+events.addEventListener('changed', (event) => showWarning(event.detail));
 events.addEventListener('refused', () => isSignedIn && start());
 window.addEventListener('hashchange', route);
 byID('skip').addEventListener('click', () => main.focus());

@@ -2,7 +2,7 @@
 import { button, h, heading, loader, place, rememberPlace } from './dom.js';
 import { createMemory } from './editor.js';
 import { finder } from './finder.js';
-import { keepCurrent } from './live.js';
+import { concernsCorrections, keepCurrent } from './live.js';
 import { memoryDetail } from './memory.js';
 import { overview } from './overview.js';
 
@@ -23,8 +23,10 @@ export function memoriesView(parameters, signal) {
   const detail = h('div');
   const showDetail = loader(detail, signal, async (asking, hit) => (id
     ? memoryDetail(id, hit, asking, changed) : overview(asking, () => changed(undefined))));
+  const altersMark = (change) => concernsCorrections(change)
+    && (change.target_id?.startsWith(id) || change.kind === 'restored' || detail.querySelector('.outdated'));
   // The address may have only a prefix of the id.
-  const concerns = (change) => !change.kind.startsWith('record') && (!id || change.id.startsWith(id));
+  const concerns = (change) => !change.kind.startsWith('record') && (!id || change.id.startsWith(id) || altersMark(change));
   keepCurrent(detail, signal, concerns, () => showDetail.content(shownHit));
   const pane = h('section.pane', {
     'aria-label': 'Overview or open memory', tabindex: 0, onkeydown: (event) => event.key === 'Escape' && back(),

@@ -1,10 +1,10 @@
 // One memory: its text, who wrote it, why it was found, its links, its history and its last changes.
-import { get, memory as readMemory, optional } from './api.js';
+import { get, memory as readMemory, memoryWithCorrection, optional } from './api.js';
 import { badge, button, empty, facts, fill, h, memoryLink, place, problem } from './dom.js';
 import { deleteMemory, editMemory } from './editor.js';
 import { eraseButton } from './erasure.js';
-import { agent, ago, counted, name, number, relation } from './format.js';
-import { readHistory, removedMemory, versionList } from './history.js';
+import { agent, ago, counted, name, number, outdated, relation, shortID, shown } from './format.js';
+import { memoryHeading, readHistory, removedMemory, versionList } from './history.js';
 import { endLink, makeLink } from './linking.js';
 import { markdown } from './markdown.js';
 import { keepButton, tagLink } from './overview.js';
@@ -24,10 +24,11 @@ async function linkRow(link, id, signal, changed) {
   const other = await optional(readMemory(otherID, signal));
   const words = (!isOutgoing && inverses.get(link.relation)) || relation(link.relation);
   const hasEnded = Date.parse(link.valid_until) <= Date.now();
-  const description = `${words} ${other?.title ?? otherID}`;
+  const label = other && shown(other).label;
+  const description = `${words} ${label ?? otherID}`;
   const end = button(['End', h('span.unseen', {}, ` ${description}`)],
     () => endLink(link, description, () => changed(id)), '.quiet.small');
-  return h('li', {}, h('span.note', {}, words), other ? memoryLink(otherID, other.title) : h('code', {}, otherID),
+  return h('li', {}, h('span.note', {}, words), other ? memoryLink(otherID, label) : h('code', {}, otherID),
     h('span.note', {}, hasEnded ? ['ended ', ago(link.valid_until)] : [ago(link.created_at), ' ', end]));
 }
 
@@ -95,20 +96,21 @@ function byline(memory) {
 export async function memoryDetail(id, hit, signal, changed) {
   // A memory is shown even if its history cannot be read, as in a cluster that is not fully upgraded.
   const [memory, history] = await Promise.all([
-    optional(readMemory(id, signal)), optional(readHistory(id, signal)).catch((error) => ({ error })),
+    optional(memoryWithCorrection(id, signal)), optional(readHistory(id, signal)).catch((error) => ({ error })),
   ]);
   if (!memory && history?.error) throw history.error;
   if (!memory) {
     return history?.versions.length ? removedMemory(history, signal, changed)
       : empty('No such memory', 'It was erased, its history has ended, or your key may not read it.');
   }
+  const mark = outdated({ ...memory, followed_by: hit?.followed_by }, (newer) => memoryLink(newer, shortID(newer)));
   return h('article.memory', {},
     h('div.heading', {},
       h('a.crumb', { href: place('namespaces', { name: memory.namespace }) }, memory.namespace),
       h('div.actions', {}, memory.expires_at && keepButton(memory, () => changed(memory.id)),
         button('Edit', () => editMemory(memory, changed)),
-        button('Delete', () => deleteMemory(memory, changed)), eraseButton(memory.id, memory.title, changed))),
-    h('h2', { dir: 'auto' }, memory.title), byline(memory),
+        button('Delete', () => deleteMemory(memory, changed)), eraseButton(memory.id, shown(memory).label, changed))),
+    memoryHeading(memory), byline(memory), mark && h('p.notice.warn.outdated', {}, mark),
     markdown(memory.content),
     memory.tags.length > 0 && h('p.tags', {}, h('span.unseen', {}, 'Tags: '), memory.tags.map(tagLink)),
     hit && part('Why it was found', scoreSum(hit)),

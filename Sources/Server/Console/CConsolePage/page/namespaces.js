@@ -1,7 +1,7 @@
 // The section of namespaces: their tree, and beside it the policy and the standards of the chosen one.
-import { get } from './api.js';
+import { get, memory as readMemory, optional } from './api.js';
 import { badge, button, card, empty, fill, h, heading, loader, memoryLink, place } from './dom.js';
-import { counted, number, shortened } from './format.js';
+import { counted, number, shortID, shortened, shown } from './format.js';
 import { editPolicy, needsApproval, policyFacts, readPolicies } from './policy.js';
 
 /** The most that the route gives. */
@@ -101,13 +101,15 @@ async function namespaceDetail(node, mark, signal, reload) {
   const [{ policy, subtrees }, { standards }] = await Promise.all([
     readPolicies(namespace, signal), get('/api/v1/namespaces', { namespace, inherit: true }, signal),
   ]);
+  // A standard comes without the metadata that tells whether its title is derived.
+  const memories = await Promise.all(standards.map((found) => optional(readMemory(found.standard_id, signal))));
   const pattern = `${namespace}/**`;
   const subtreePolicy = subtrees.find((found) => found.namespace === pattern)?.governance;
   fill(mark, policyBadge({ policy, subtrees }));
   const inherited = (found) => found.namespace !== pattern && h('section.part-of', {},
     h('h3', {}, 'Inherited from ', h('code', {}, found.namespace)), policyFacts(found.governance));
-  const standard = (found) => h('li', {}, badge(found.namespace), ' ',
-    memoryLink(found.standard_id, found.title ?? found.warning),
+  const standard = (found, index) => h('li', {}, badge(found.namespace), ' ',
+    memoryLink(found.standard_id, found.title ? shown(memories[index] ?? found).title ?? shortID(found.standard_id) : found.warning),
     h('p.note', { dir: 'auto' }, shortened(found.content ?? '', 300)));
   return card(namespace,
     h('p.note', {}, h('a', { href: place('memories', { namespace }) }, counted(node.count, 'memory', 'memories'),

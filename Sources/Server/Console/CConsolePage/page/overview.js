@@ -3,7 +3,7 @@
 import { get, memoryPath, write } from './api.js';
 import { button, h, memoryLink, place, toast } from './dom.js';
 import { waitsForApproval } from './editor.js';
-import { agent, ago, counted, expiry, shortened, total } from './format.js';
+import { agent, ago, counted, expiry, shortened, shown, total } from './format.js';
 
 /**
  * @typedef {{id: string, title: string, content: string, namespace: string, tags: string[], tier: string,
@@ -20,7 +20,7 @@ const tagsShown = 16;
  * @param {Memory} memory
  * @param {() => void} done
  */
-export const keepButton = (memory, done) => button(['Keep', h('span.unseen', {}, ` ${memory.title}`)], () =>
+export const keepButton = (memory, done) => button(['Keep', h('span.unseen', {}, ` ${shown(memory).label}`)], () =>
   write('POST', `${memoryPath(memory.id)}/promote`).then((answer) => {
     toast(answer.isPending ? waitsForApproval : 'The memory no longer expires.');
     done();
@@ -63,7 +63,7 @@ export async function overview(signal, changed) {
   ]);
   /** @param {Memory} memory */
   const row = (memory) => h('li', { 'data-id': memory.id },
-    h('div', {}, memoryLink(memory.id, shortened(memory.title, 120)),
+    h('div', {}, memoryLink(memory.id, shortened(shown(memory).label, 120)),
       h('p.meta', {}, expiry(memory.expires_at), h('span', {}, memory.namespace))),
     keepButton(memory, changed));
   /** @type {Memory[]} */
