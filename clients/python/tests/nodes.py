@@ -2,6 +2,7 @@
 
 import http.client
 import http.server
+import json
 import os
 import socket
 import subprocess
@@ -93,7 +94,7 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     Each request first takes an entry from `faults`, if there is one: "drop" forwards it and closes the connection
     without a response, and a number is a status to respond with instead of forwarding it. "one lease" makes the node
-    take a list in `If-Lease` for one name, as those before release 0.3.0 do.
+    take a list in `If-Lease` for one name, as those before release 0.3.0 do. "warn" adds a `warning`.
     """
 
     def __init__(self, node: Node) -> None:
@@ -121,6 +122,9 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
         response = upstream.getresponse()
         content = response.read()
         upstream.close()
+        if fault == "warn":
+            content = json.dumps(json.loads(content) | {"warning": "take care"}).encode()
+            del response.headers["Content-Length"]
         if fault != "drop":
             self.send_response(response.status)
             for name, value in response.getheaders():
@@ -129,7 +133,7 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(content)
 
-    do_GET = do_POST
+    do_GET = do_PUT = do_DELETE = do_POST
 
     def log_message(self, *_: Any) -> None:
         pass

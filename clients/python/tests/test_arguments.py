@@ -26,7 +26,7 @@ EVERYTHING = [(name, "namespace", value) for name in ("list", "recall", "count",
 EVERYTHING += [("spaces", "prefix", value) for value in (ABSENT, None, [], [None])] + [("erase", "key", ABSENT)]
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def db() -> Iterator[Client]:
     """A store with bystanders: a memory, a record in another space, and one beside the record that calls name."""
     with mnemedb.temporary() as client:
@@ -93,25 +93,29 @@ def test_a_bad_field_of_a_step_reaches_nothing_else(db: Client, step: type) -> N
     try_arguments(db, step, lambda operation: run([operation]))
 
 
-def test_an_empty_condition_is_refused(db: Client) -> None:
-    for call in (
-        lambda: db.forget_all(namespace="other", tag=""),
-        lambda: db.forget_all(namespace="other", filter=None),
-        lambda: db.forget_all(namespace="other", filter={}),
-        lambda: db.forget_all(filter={"$and": []}),
-        lambda: db.forget_all(filter={"$or": [{}]}),
-        lambda: db.forget_all(namespace="other/**"),
-        lambda: db.forget_all(namespace=None, tag="a"),
-        lambda: db.records.erase(prefix=[]),
-        lambda: db.records.write([mnemedb.DeletePrefix(prefix={})]),
-        lambda: db.records.write([mnemedb.DeletePrefix(prefix=[])]),
-        lambda: db.records.write([mnemedb.DeletePrefix(prefix=iter(()), key_prefix="k")]),
-        lambda: db.records.write([mnemedb.DeletePrefix(prefix=[], key_prefix="")]),
-        lambda: db.records.read([mnemedb.Pop("bystander")]),
-        lambda: db.remember_many("text"),
-    ):
-        with pytest.raises(mnemedb.InvalidRequest):
-            call()
+REFUSED: dict[str, Callable[[Client], object]] = {
+    "empty tag": lambda db: db.forget_all(namespace="other", tag=""),
+    "no filter": lambda db: db.forget_all(namespace="other", filter=None),
+    "empty filter": lambda db: db.forget_all(namespace="other", filter={}),
+    "empty and": lambda db: db.forget_all(filter={"$and": []}),
+    "empty or": lambda db: db.forget_all(filter={"$or": [{}]}),
+    "pattern": lambda db: db.forget_all(namespace="other/**"),
+    "no namespace": lambda db: db.forget_all(namespace=None, tag="a"),
+    "erase all spaces": lambda db: db.records.erase(prefix=[]),
+    "mapping as prefix": lambda db: db.records.write([mnemedb.DeletePrefix(prefix={})]),
+    "all spaces": lambda db: db.records.write([mnemedb.DeletePrefix(prefix=[])]),
+    "empty iterator": lambda db: db.records.write([mnemedb.DeletePrefix(prefix=iter(()), key_prefix="k")]),
+    "all spaces and keys": lambda db: db.records.write([mnemedb.DeletePrefix(prefix=[], key_prefix="")]),
+    "step as read": lambda db: db.records.read([mnemedb.Pop("bystander")]),
+    "text as items": lambda db: db.remember_many("text"),
+    "all keys": lambda db: db.records.write([mnemedb.DeletePrefix("bystander", key_prefix="", allow_empty=False)]),
+}
+
+
+@pytest.mark.parametrize("case", REFUSED)
+def test_an_empty_condition_is_refused(db: Client, case: str) -> None:
+    with pytest.raises(mnemedb.InvalidRequest):
+        REFUSED[case](db)
 
 
 def test_an_empty_prefix_deletes_on_request(db: Client) -> None:

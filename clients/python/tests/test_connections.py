@@ -230,3 +230,17 @@ def test_an_error_quotes_no_misplaced_secret(size: int) -> None:
         with pytest.raises(ValueError) as caught:
             mnemedb.connect(url, **options)
         assert "hidden" not in str(caught.value)
+
+
+def test_the_warnings_of_a_node_are_logged(proxy: Proxy, name: str, caplog: pytest.LogCaptureFixture) -> None:
+    proxy.faults = ["warn"] * 8
+    with mnemedb.connect(proxy.url) as client:
+        stored = client.store("Port", "22", namespace=name)
+        assert client.update(stored.id, content="2200").content == "2200"
+        assert len(client.list(namespace=name)) == 1
+        assert len(client.recall("port", namespace=name)) == 1
+        assert client.forget(stored.id) is True
+        assert client.revert(stored.id, stored.version).content == "22"
+        assert client.delete(stored.id) is True
+        assert client.erase(stored.id).warning == "take care"
+    assert caplog.messages == ["take care"] * 8

@@ -199,6 +199,11 @@ def test_rarer_forms_of_messages(client: Client, name: str) -> None:
         client.remember_many([{"type": "phone_call", "content": "Ada rang"}], namespace=name)
 
 
+def test_a_lifetime_is_rounded_up(client: Client, name: str) -> None:
+    memory = client.get(client.store("Code", "1234", namespace=name, ttl_secs=90.2).id)
+    assert round((memory.expires_at - memory.created_at).total_seconds()) == 91
+
+
 def test_half_of_a_character_is_replaced(client: Client, name: str) -> None:
     client.remember("tea \ud83c", namespace=name)
     assert [memory.content for memory in client.recall("tea \ud83c", namespace=name)] == ["tea \ufffd"]

@@ -147,3 +147,75 @@ def test_a_directory_opens_with_the_key_of_the_environment(tmp_path: Path, monke
         assert db.get(db.store("Copy", "aisle", metadata=original.metadata).id).metadata["agent_id"] == "ada"
     finally:
         mnemedb.stop(path)
+
+
+@pytest.mark.parametrize(("allow_empty", "warnings"), [(None, 1), (True, 0)])
+def test_an_empty_key_prefix_warns_unless_it_is_allowed(
+    client: Client, name: str, caplog: pytest.LogCaptureFixture, allow_empty: bool | None, warnings: int
+) -> None:
+    client.records.put(name, "k", 1)
+    assert client.records.write([DeletePrefix(name, key_prefix="", allow_empty=allow_empty)])[0].deleted == 1
+    assert caplog.text.count("empty key_prefix") == warnings
+
+
+def test_a_seed_displaces_its_correction_and_warns(client: Client, name: str, caplog: pytest.LogCaptureFixture) -> None:
+    correction = client.correct(client.store("Port", "22", namespace=name).id, "2200")
+    client.store("Port", "22", namespace=name)
+    assert client.recall("port", namespace=name)[0].content == "22"
+    assert correction.id[:8] in caplog.text
+
+
+def test_an_edit_displaces_a_correction_and_warns(client: Client, name: str, caplog: pytest.LogCaptureFixture) -> None:
+    seed = client.store("Port", "It si 22", namespace=name)
+    correction = client.correct(seed.id, "It is 2200")
+    client.update(seed.id, content="It is 22")
+    assert client.recall("port", namespace=name)[0].content == "It is 22"
+    assert correction.id[:8] in caplog.text
+
+
+def test_a_seed_with_if_absent_keeps_its_correction(client: Client, name: str) -> None:
+    client.correct(client.store("Port", "22", namespace=name, if_absent=True).id, "2200")
+    with suppress(mnemedb.Conflict):
+        client.store("Port", "22", namespace=name, if_absent=True)
+    assert client.recall("port", namespace=name)[0].content == "2200"
+
+
+def test_a_dropped_author_is_logged(client: Client, name: str, caplog: pytest.LogCaptureFixture) -> None:
+    app, metadata = client.with_options(agent_id="app"), {"agent_id": name}
+    original = client.with_options(agent_id=name).store("Seat", "aisle", namespace=name, metadata=metadata)
+    app.update(original.id, metadata=metadata)
+    assert caplog.messages == []
+    app.remember("tea", namespace=name, metadata=metadata)
+    own = app.store("Meal", "fish", namespace=name, metadata=metadata)
+    app.update(own.id, metadata=metadata)
+    app.correct(own.id, "rice", metadata=metadata)
+    assert caplog.text.count(f"{name!r} was ignored") == 4
+    assert client.count(filter=metadata) == 1
+
+
+def test_the_result_of_remember_has_the_plain_types_that_yaml_needs(client: Client, name: str) -> None:
+    first = asdict(client.remember("The salary is 100", namespace=name))
+    second = asdict(client.remember("The salary is 200", namespace=name))
+    assert type(first["related"]) is list
+    assert type(second["related"]) is list
+    assert type(second["related"][0]["created_at"]) is str
+
+
+def test_a_prompt_marks_a_corrected_memory(client: Client, name: str) -> None:
+    correction = client.correct(client.remember("The cache is Redis", namespace=name).id, "The cache is Valkey")
+    current, old = client.recall("cache", namespace=name)
+    assert "superseded_by" not in str(current)
+    assert f"superseded_by={correction.id!r}" in str(old)
+
+
+def test_a_prompt_lacks_the_title_of_an_earlier_text(client: Client, name: str) -> None:
+    client.update(client.remember("The cache is Redis", namespace=name).id, content="The cache is Valkey")
+    [memory] = client.recall("cache", namespace=name)
+    assert "Redis" not in str(memory)
+
+
+def test_the_role_of_a_message_is_none(client: Client, name: str) -> None:
+    [result] = client.remember_many([{"role": None, "content": "Hi"}], namespace=name)
+    memory = client.get(result.id)
+    assert memory.content == "Hi"
+    assert "role" not in memory.metadata

@@ -51,7 +51,7 @@ export class Lease {
   static async acquire(session: Session, name: string, options: LeaseOptions): Promise<Lease> {
     const { ttlSecs = 15, waitSecs = 0, signal } = options;
     const sentAt = performance.now();
-    const request = call(name, "", { ttl_secs: ttlSecs, wait_secs: waitSecs }, signal);
+    const request = call(name, "", { ttl_secs: Math.ceil(ttlSecs), wait_secs: waitSecs }, signal);
     // A timer holds at most 2^31 ms. The node refuses so long a wait.
     const { body } = await session.send({ ...request, waitMs: Math.min(1000 * waitSecs, 1e9) }).catch((error) => {
       throw error instanceof Conflict ? new LeaseTaken(error.message, error.status, error.details) : error;

@@ -42,6 +42,23 @@ function versioned<T = Memory>(reply: Reply): T {
   return memory({ ...reply.body, version: reply.version });
 }
 
+/** Returns the fields of a write as the node takes them: without `metadata.agent_id`, and with whole seconds. */
+function writable(request: Fields): Fields {
+  const { metadata, ttl_secs: ttl } = request;
+  return { ...request, metadata: metadata && { ...metadata, agent_id: undefined }, ttl_secs: ttl && Math.ceil(ttl) };
+}
+
+/** Warns if a write named another agent than the author that was recorded. */
+function warnIfDropped(author: string | undefined, recorded?: string): void {
+  if (author === undefined || author === recorded) return;
+  process.emitWarning(`"${author}" was ignored: ${AUTHOR_IS_RESERVED}`, "MnemeWarning");
+}
+
+/** The session has emitted the warning, and not every type of result has a field for it. */
+function withoutWarning(reply: Reply): Reply {
+  return { ...reply, body: { ...reply.body, warning: null } };
+}
+
 function unlessMissing(error: unknown): undefined {
   if (error instanceof NotFound) return undefined;
   throw error;
@@ -95,7 +112,8 @@ export class Memories {
   /** Stores a text. It replaces no other, and the same text, tags and metadata again give the same memory. */
   async remember(content: string, options: RememberOptions = {}): Promise<Remembered> {
     const request = { ...fields(options, REMEMBER), content: prose(content, "content") };
-    return this.#remember(await this.#withoutAuthor(request, options), options);
+    warnIfDropped(await this.#otherAuthor(request, options));
+    return this.#remember(writable(request), options);
   }
 
   /**
@@ -104,7 +122,8 @@ export class Memories {
    * and repeating the call doubles none.
    */
   async rememberMany(items: readonly ChatItem[], options: RememberOptions = {}): Promise<RememberedList> {
-    const shared = await this.#withoutAuthor(fields(options, REMEMBER), options);
+    const shared = writable(fields(options, REMEMBER));
+    warnIfDropped(await this.#otherAuthor(options, options));
     const messages: (Fields | undefined)[] = array(items, "items").map(readMessage);
     const skipped = [...messages.keys()].filter((index) => !messages[index]);
     const { signal, idempotencyKey = newKey() } = options;
@@ -125,7 +144,7 @@ export class Memories {
    */
   async store(title: string, content: string, options: StoreOptions = {}): Promise<Stored> {
     const names = `tier priority confidence patch ifVersion ifAbsent ${REMEMBER}`;
-    const { patch, ...given } = await this.#withoutAuthor(fields(options, names), options);
+    const { patch, ...given } = fields(options, names);
     if (patch && ("ttl_secs" in given || "if_version" in given || given.if_absent)) {
       throw new TypeError("patch excludes ttlSecs, ifVersion and ifAbsent; use update()");
     }
@@ -133,11 +152,11 @@ export class Memories {
     const keyed = { ...options, idempotencyKey: options.idempotencyKey ?? newKey() };
     try {
       const body = { tier: "long", ...change, if_absent: patch || given.if_absent };
-      return versioned(await this.#session.write("POST", V1, body, keyed));
+      return versioned(withoutWarning(await this.#write("POST", V1, body, keyed)));
     } catch (error) {
       const id = patch && error instanceof Conflict && error.details.current?.id;
       if (!id) throw error;
-      return versioned(await this.#session.write("PUT", `${V1}/${segment(id, "id")}`, change, keyed, "patch"));
+      return versioned(withoutWarning(await this.#write("PUT", `${V1}/${segment(id, "id")}`, change, keyed, "patch")));
     }
   }
 
@@ -194,14 +213,14 @@ export class Memories {
     const body = fields(options, names);
     if (Object.keys(body).every((name) => name === "if_version")) throw new TypeError("give a field to change");
     const path = await this.#path(id, options);
-    return versioned(await this.#session.write("PUT", path, await this.#withoutAuthor(body, options), options));
+    return versioned(withoutWarning(await this.#write("PUT", path, body, options)));
   }
 
   /** Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one. */
   async correct(id: string, content: string, options: CorrectOptions = {}): Promise<Memory & { warning?: string }> {
     const body = { ...fields(options, `title tags metadata ${WRITE}`), content: prose(content, "content") };
     const path = `${V2}/${await this.#id(id, options)}/correct`;
-    return versioned(await this.#session.write("POST", path, await this.#withoutAuthor(body, options), options));
+    return versioned(await this.#write("POST", path, body, options));
   }
 
   /** Moves a memory to the archive, from which `revert` brings it back. Returns whether it existed. */
@@ -288,16 +307,22 @@ export class Memories {
     return this.#session.write("POST", `${V2}/${await this.#id(id, options, true)}/${action}`, body, options);
   }
 
-  /**
-   * Leaves `metadata.agent_id` to the node. One that names neither the caller nor an author is refused, because it is
-   * data that would be lost.
-   */
-  async #withoutAuthor(body: Fields, { signal }: CallOptions): Promise<Fields> {
+  /** Sends a write whose response names the author or the writer. */
+  async #write(method: string, path: string, body: Fields, options: WriteOptions, part?: string): Promise<Reply> {
+    const author = await this.#otherAuthor(body, options);
+    const reply = await this.#session.write(method, path, writable(body), options, part);
+    warnIfDropped(author, (reply.body.metadata ?? reply.body).agent_id);
+    return reply;
+  }
+
+  /** Returns an `agent_id` that is not the caller's. One of no author is refused, as data that would be lost. */
+  async #otherAuthor(body: Fields, { signal }: CallOptions): Promise<string | undefined> {
     const author = authorOf(body);
-    const isKnown = author === undefined || authorsRead.has(author) || author === await this.#session.caller({ signal })
+    if (author === undefined || author === await this.#session.caller({ signal })) return undefined;
+    const isKnown = authorsRead.has(author)
       || (await this.list({ filter: { agent_id: author }, limit: 1, partial: true, signal })).length > 0;
     if (!isKnown) throw new TypeError(AUTHOR_IS_RESERVED);
-    return body.metadata ? { ...body, metadata: { ...body.metadata, agent_id: undefined } } : body;
+    return author;
   }
 
   async #path(id: string, options: CallOptions): Promise<string> {

@@ -55,6 +55,7 @@ export function interpret(response: HttpResponse, content: string, remainingMs: 
     const advice = `run \`mneme pending approve ${body.pending_id}\``;
     throw new errors.ApprovalPending(`the write waits for approval; ${advice}`, status, body);
   }
+  if (status < 300 && body.warning) process.emitWarning(body.warning, "MnemeWarning");
   if (status < 300) return { body, version, position: header("x-mneme-position") };
   const reason = body.error ?? `the node responded with status ${status}`;
   if (status === 503 && !body.committed) return { reason, mayHaveWritten: body.outcome === "unknown" };

@@ -163,3 +163,20 @@ test("TLS works with a key whose file is read again after a 401", async (t) => {
   assert.equal(denied.status, 403);
   assert.ok(!inspect([db, denied], { depth: null, showHidden: true }).includes(secret));
 });
+
+test("the warnings of a node are emitted, and change no result", async (t) => {
+  const warnings = t.mock.method(process, "emitWarning", () => undefined).mock;
+  const id = "a".repeat(36);
+  const node = await mock(t, [200, { id, memories: [], archived: [id], warning: "take care" }]);
+  const db = connect(node.address);
+  assert.equal("warning" in await db.store("Port", "22"), false);
+  assert.equal("warning" in await db.update(id, { content: "2200" }), false);
+  assert.deepEqual(await db.list(), []);
+  assert.deepEqual(await db.recall("port"), []);
+  assert.equal(await db.forget(id), true);
+  assert.equal(await db.delete(id), true);
+  assert.equal((await db.erase(id)).warning, "take care");
+  assert.equal((await db.correct(id, "22")).warning, "take care");
+  assert.equal((await db.revert(id, "1")).warning, "take care");
+  assert.deepEqual(warnings.calls.map((call) => call.arguments), Array(9).fill(["take care", "MnemeWarning"]));
+});

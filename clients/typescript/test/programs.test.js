@@ -66,6 +66,34 @@ describe("a program", () => {
     await assert.rejects(db.store("Drink", "tea", { metadata: { agent_id: "travel-bot" } }), TypeError);
   });
 
+  it("is warned when another agent's name is dropped", async (t) => {
+    const warnings = t.mock.method(process, "emitWarning", () => undefined).mock;
+    const app = db.withOptions({ agentId: "app" });
+    const options = { metadata: { agent_id: "bot" } };
+    const original = await db.withOptions({ agentId: "bot" }).store("Floor", "first", options);
+    await app.update(original.id, options);
+    assert.equal(warnings.callCount(), 0);
+    await app.remember("quiet", options);
+    await app.rememberMany(["bright", "warm"], options);
+    const own = await app.store("Bed", "single", options);
+    await app.update(own.id, options);
+    await app.correct(own.id, "double", options);
+    assert.equal(warnings.callCount(), 5);
+    assert.match(warnings.calls[0].arguments[0], /"bot" was ignored/);
+  });
+
+  it("computes a lifetime from dates", async () => {
+    const options = { ttlSecs: 90.2 };
+    const many = await db.rememberMany(["soon over"], options);
+    for (const { id } of [...many, await db.remember("brief", options), await db.store("Code", "1234", options)]) {
+      const { createdAt, expiresAt } = await db.get(id);
+      assert.equal(Math.round((expiresAt - createdAt) / 1000), 91);
+    }
+    assert.equal(await db.lease("brief", () => "held", options), "held");
+    await db.records.put("brief", "k", 1, options);
+    assert.equal((await db.records.get("brief", "k")).ttlSecs, 90.2);
+  });
+
   it("shortens an id", async () => {
     for (const method of ["get", "forget", "delete", "history"]) {
       const { id } = await db.store(method, "text");

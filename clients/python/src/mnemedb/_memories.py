@@ -41,6 +41,10 @@ _PREFIX_LENGTH_MIN = 6
 _UNKNOWN_VERSION = -1
 _RECALL_LIMIT_MAX = 50
 _LIST_LIMIT_MAX = 1000
+_AUTHOR_IS_RESERVED = (
+    "metadata['agent_id'] is reserved for the author of a memory; "
+    "pass agent_id= to open(), connect() or with_options() when you create it, or use another name"
+)
 
 # The authors of the memories that this process has read, which may be deleted by now or belong to another store.
 _authors_read: set[str] = set()
@@ -76,14 +80,17 @@ class Memory(Result):
 
     def __repr__(self) -> str:
         score = "" if self.score is None else f", score={self.score:.2f}"
-        return f"Memory(id={self.id!r}, namespace={self.namespace!r}, content={self.content!r}{score})"
+        mark = "" if self.superseded_by is None else f", superseded_by={self.superseded_by!r}"
+        return f"Memory(id={self.id!r}, namespace={self.namespace!r}, content={self.content!r}{score}{mark})"
 
 
 class _Related(list[Memory]):
-    """Memories that `dataclasses.asdict` turns into JSON values. It builds a list of the same type from their dicts."""
+    """Memories that `dataclasses.asdict` turns into a plain list of JSON values, by calling this type with dicts."""
 
-    def __init__(self, items: Iterable[Any] = ()) -> None:
-        super().__init__(item if isinstance(item, Memory) else json.loads(encode(item)) for item in items)
+    def __new__(cls, items: Iterable[Any] | None = None) -> Any:
+        if items is None:
+            return super().__new__(cls)
+        return [item if isinstance(item, Memory) else json.loads(encode(item)) for item in items]
 
 
 @dataclass(frozen=True)
@@ -189,6 +196,12 @@ def _author(metadata: object) -> str | None:
     return None if author is None or str(author).startswith("anonymous:req-") else str(author)
 
 
+def _warn_if_dropped(author: str | None, written: Mapping[str, Any]) -> None:
+    """Warns if a write named another agent, and its response does not show that agent as the author."""
+    if author is not None and author != _author(written.get("metadata", written)):
+        logging.getLogger("mnemedb").warning("%r was ignored: %s", author, _AUTHOR_IS_RESERVED)
+
+
 class Memories:
     """The methods of `AsyncClient` that concern memories."""
 
@@ -207,16 +220,16 @@ class Memories:
             f"{id!r} is too short: a prefix of an id needs at least {_PREFIX_LENGTH_MIN} characters", 400
         )
 
-    async def _check_author(self, metadata: Mapping[str, Any] | None) -> None:
-        """Refuses an `agent_id` that names neither the caller nor an author. It is data that the node would replace."""
+    async def _other_author(self, metadata: Mapping[str, Any] | None) -> str | None:
+        """Returns an `agent_id` that is not the caller's. One of no author is refused, as data that would be lost."""
         author = _author(metadata)
-        if author is None or author in _authors_read:
-            return
+        if author is None:
+            return None
         if author == (self._session.agent_id or (await self._session.read("/api/v2/whoami")).body.get("agent_id")):
-            return
-        if not await self.list(filter={"agent_id": author}, limit=1, partial=True):
-            advice = "pass agent_id= to open(), connect() or with_options() when you create it, or use another name"
-            raise InvalidRequest(f"metadata['agent_id'] is reserved for the author of a memory; {advice}", 400)
+            return None
+        if author not in _authors_read and not await self.list(filter={"agent_id": author}, limit=1, partial=True):
+            raise InvalidRequest(_AUTHOR_IS_RESERVED, 400)
+        return author
 
     @checked
     async def remember(
@@ -233,14 +246,16 @@ class Memories:
 
         The latest call sets the lifetime: `ttl_secs` from now, or else no expiry. `remember_many` takes a list.
         """
-        await self._check_author(metadata)
+        author = await self._other_author(metadata)
         own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
         body = _fields(
             content=content, namespace=namespace, metadata=own or None, tags=text_list(tags) or None,
             ttl_secs=whole(ttl_secs),
         )  # fmt: skip
         fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
-        related = _Related(map(_memory, fields.get("related", [])))
+        _warn_if_dropped(author, fields)
+        related = _Related()
+        related.extend(map(_memory, fields.get("related", [])))
         return Remembered(fields["id"], fields["namespace"], fields["created"], related, fields.get("warning"))
 
     @checked
@@ -297,7 +312,7 @@ class Memories:
         It replaces the tags and the metadata, also if none are given, and only raises the priority, confidence and
         tier. With `patch`, the given fields change, as in `update`, and the others and the tier stay.
         """
-        await self._check_author(metadata)
+        author = await self._other_author(metadata)
         body = _fields(
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, ttl_secs=whole(ttl_secs),
@@ -307,6 +322,7 @@ class Memories:
             reply = await self._patch(body, if_version, idempotency_key)
         else:
             reply = await self._session.write("POST", "/api/v1/memories", body, idempotency_key, **conditions)
+        _warn_if_dropped(author, reply.body)
         return Stored(reply.body["id"], reply.body["namespace"], reply.body["title"], reply.version)
 
     async def _patch(self, body: dict[str, Any], if_version: int | None, key: str | None) -> Reply:
@@ -385,9 +401,11 @@ class Memories:
     ) -> Memory:
         """Stores and returns a memory that supersedes another. A recall that matches the old text finds the new one."""
         body = _fields(content=content, title=title, tags=text_list(tags), metadata=metadata)
-        await self._check_author(metadata)
+        author = await self._other_author(metadata)
         path = f"/api/v2/memories/{await self._id(id)}/correct"
-        return _versioned(await self._session.write("POST", path, body, idempotency_key))
+        reply = await self._session.write("POST", path, body, idempotency_key)
+        _warn_if_dropped(author, reply.body)
+        return _versioned(reply)
 
     @checked
     async def get(self, id: str) -> Memory | None:
@@ -481,9 +499,11 @@ class Memories:
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, expires_at=time_text(expires_at),
         )  # fmt: skip
-        await self._check_author(metadata)
+        author = await self._other_author(metadata)
         path = f"/api/v1/memories/{await self._id(id)}"
-        return _versioned(await self._session.write("PUT", path, body, idempotency_key, **_conditions(if_version)))
+        reply = await self._session.write("PUT", path, body, idempotency_key, **_conditions(if_version))
+        _warn_if_dropped(author, reply.body)
+        return _versioned(reply)
 
     @checked
     async def forget(self, id: str, *, idempotency_key: str | None = None) -> bool:
@@ -570,7 +590,4 @@ class Memories:
     ) -> Memory:
         """Gives a memory the state of an earlier version, even if it was forgotten or deleted, and returns it."""
         path, body = f"/api/v2/memories/{await self._id(id, may_be_removed=True)}/revert", {"version": version}
-        reply = await self._session.write("POST", path, body, idempotency_key, **_conditions(if_version))
-        if warning := reply.body.get("warning"):
-            logging.getLogger("mnemedb").warning("revert of %s: %s", id, warning)
-        return _versioned(reply)
+        return _versioned(await self._session.write("POST", path, body, idempotency_key, **_conditions(if_version)))

@@ -32,6 +32,10 @@ def _value(item: Any, name: str) -> Any:
     return item.get(name) if isinstance(item, Mapping) else getattr(item, name, None)
 
 
+def _has(item: Any, name: str) -> bool:
+    return name in item if isinstance(item, Mapping) else hasattr(item, name)
+
+
 def _field(item: Any, *names: str) -> Any:
     """Returns the first of these fields that is neither missing nor an empty text."""
     values = (_value(item, name) for name in names)
@@ -69,7 +73,8 @@ def read_message(item: Any, number: int) -> tuple[str, dict[str, Any]] | None:
         # This is how LangChain saves a message.
         item = item["data"]
     names = ("content", "parts", "tool_calls", "function_call")
-    if role and any(name in item if isinstance(item, Mapping) else hasattr(item, name) for name in names):
+    has_role = role or (_has(item, "role") and _field(item, "type") in (None, "message"))
+    if has_role and any(_has(item, name) for name in names):
         content = _field(item, "content", "parts", "refusal")
     elif _field(item, "type"):
         content = item

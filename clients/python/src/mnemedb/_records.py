@@ -1,6 +1,7 @@
 """Records: values under exact names, written atomically and returned as they were sent."""
 
 import base64
+import logging
 import struct
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -105,8 +106,8 @@ class DeletePrefix:
     _: KW_ONLY
     prefix: Labels | None = None
     key_prefix: str | None = None
-    allow_empty: bool = False
-    """Permits `prefix=[]` for all spaces."""
+    allow_empty: bool | None = None
+    """True permits `prefix=[]` for all spaces, and `key_prefix=""` for all keys. None permits the latter, and warns."""
 
 
 @dataclass(frozen=True)
@@ -216,8 +217,14 @@ def _step(step: Step) -> dict[str, Any]:
     if type(step) not in _OPERATIONS:
         raise TypeError(f"a step is a Put, Delete, DeletePrefix, Append, Pop or Check, not a {type(step).__name__}")
     fields = _fields(step)
-    if not fields.pop("allow_empty", False) and fields.get("prefix") == []:
+    allow_empty = fields.pop("allow_empty", None)
+    if not allow_empty and fields.get("prefix") == []:
         raise InvalidRequest("an empty prefix matches all spaces; to delete from them, pass allow_empty=True", 400)
+    if not allow_empty and fields.get("key_prefix") == "":
+        message = "an empty key_prefix deletes all keys; if that is intended, pass allow_empty=True"
+        if allow_empty is not None:
+            raise InvalidRequest(message, 400)
+        logging.getLogger("mnemedb").warning(message)
     return {"op": _OPERATIONS[type(step)], **fields}
 
 

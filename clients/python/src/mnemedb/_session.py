@@ -3,6 +3,7 @@
 import hashlib
 import itertools
 import json
+import logging
 import math
 import os
 import re
@@ -331,6 +332,8 @@ class Session:
             if status == 404:
                 raise Refused(document["error"], status) from None
         if status in (200, 201) or (status == 202 and "erasure" in document):
+            if warning := document.get("warning"):
+                logging.getLogger("mnemedb").warning("%s", warning)
             return Reply(response.headers, document)
         if status == 409 and "etag" in response.headers:
             document["current_version"] = Reply(response.headers).version

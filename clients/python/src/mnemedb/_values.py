@@ -2,6 +2,7 @@
 
 import base64
 import json
+import math
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -124,8 +125,8 @@ def time_text(time: date | str | None, *, is_end: bool = False) -> str | None:
 
 
 def whole(seconds: float | None) -> float | None:
-    """Returns a float without a fraction, such as that of `timedelta.total_seconds`, as an integer."""
-    return int(seconds) if isinstance(seconds, float) and seconds.is_integer() else seconds
+    """Rounds a float, such as that of `timedelta.total_seconds`, up to an integer."""
+    return math.ceil(seconds) if isinstance(seconds, float) and math.isfinite(seconds) else seconds
 
 
 def text_list(texts: str | Iterable[str] | None) -> list[str] | None:
