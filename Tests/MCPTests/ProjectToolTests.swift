@@ -183,7 +183,7 @@ import Testing
     }
 
     @Test func `remembering a text again renews its date, and can pin it`() async {
-        let (main, trunk) = ("Default branch is main", "Default branch is trunk")
+        let (main, trunk) = ("Default branch is now main", "Default branch is now trunk")
         for text in [main, trunk, main] { await remember(text) }
         expectSame(await texts("list"), [main, trunk])
         expectSame(await texts("recall", "'query':'default branch'"), [main, trunk])
