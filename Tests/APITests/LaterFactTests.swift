@@ -72,6 +72,11 @@ struct LaterFactTests {
         ("I am allergic to peanuts", "I am now also allergic to cats"),
         ("Never push to main; all work goes to the dev branch", "The login work was pushed to the dev branch"),
         ("The billing service listens on port 80", "The billing service now logs requests"),
+        ("I am allergic to peanuts", "I am now allergic to cats"),
+        ("Use pnpm, not npm", "Use pnpm instead of npm"),
+        ("Sessions are stored in Redis", "Sessions are deleted on logout"),
+        ("Staging runs Postgres 15", "Upgraded production from Postgres 15 to 16"),
+        ("The parser is in src", "The parser is now faster"),
         ("The billing service is in Go", "Removed unused imports from the billing service"),
         ("We moved the tests from Jest to Vitest", "The tests were migrated from Jest to Vitest"),
     ])

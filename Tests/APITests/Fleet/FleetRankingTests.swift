@@ -138,7 +138,8 @@ struct FleetRankingTests {
         let embedding = EmbeddingService(HashingEmbedder())
         let pair = try await Pair(embedding)
         let facts = [
-            ("org", "we deploy on Mondays"), ("org/b/c", "we deploy on Tuesdays"), ("org/b/c", "we deploy on Fridays"),
+            ("org", "we deploy on Mondays"), ("org/b/c", "we deploy on Tuesdays"),
+            ("org/b/c", "we now deploy on Fridays"),
         ]
         for (count, (namespace, text)) in facts.enumerated() {
             pair.advance(seconds: 1)

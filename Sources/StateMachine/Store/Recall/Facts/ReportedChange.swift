@@ -8,27 +8,26 @@ struct ReportedChange {
     /// Verbs as in *moved X from OLD to NEW*.
     private static let moving: Set<String> = [
         "moved", "switched", "switching", "migrated", "changed", "renamed", "upgraded", "downgraded", "bumped",
-        "raised",
-        "lowered", "increased", "decreased", "reduced", "extended", "shortened", "reverted", "postponed", "rescheduled",
-        "ported", "slipped", "relocated",
+        "raised", "lowered", "increased", "decreased", "reduced", "extended", "shortened", "reverted", "postponed",
+        "rescheduled", "ported", "slipped", "relocated",
     ]
     /// Words as in *dropped OLD* and *OLD was dropped*.
     private static let ending: Set<String> = [
         "replaced", "replaces", "replacing", "swapped", "dropped", "removed", "deleted", "retired", "deprecated",
         "stopped", "cancelled", "canceled", "gone", "decommissioned", "discontinued", "obsolete", "ended", "ditched",
-        "instead of", "rather than", "no longer", "no more", "shut down", "gave up", "anymore", "any more",
+        "instead of", "rather than", "no more", "shut down", "gave up", "anymore", "any more",
     ]
-    private static let adding: Set<String> = ["also", "too", "both", "supports", "includes", "accepts", "has", "can"]
+    /// With these words, a subject can have several values at once.
+    private static let adding: Set<String> = ["also", "too", "supports", "includes", "accepts", "has", "can", "am"]
+    /// What follows these words in their clause is not stated as true.
+    private static let denying: Set<String> = ["not", "never", "avoid", "don", "don't", "if", "when", "will"]
     private static let auxiliaries: Set<String> = ["is", "are", "was", "were", "been"]
-    private static let weekdays: Set<String> = [
-        "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday",
-    ]
+    private static let fillers: Set<String> = ["use", "uses", "used", "using", "both", "back", "day", "don", "t"]
 
-    private let stems: Set<String>
-    /// The units of its numbers, and `day` for a weekday.
-    private var valueKinds: Set<String> = []
-    /// Each thing that has ended.
-    private var ended: [Set<String>] = []
+    /// The stems of what the text states as true, and the `pattern` of each.
+    private var stated: Set<String> = []
+    /// Each thing that has ended, and where it has.
+    private var ended: [(thing: Set<String>, place: Set<String>)] = []
     private var assignments: [(subject: Set<String>, value: Set<String>)] = []
 
     /// - Parameter words: Returns the words of a text in lower case.
@@ -38,51 +37,66 @@ struct ReportedChange {
             clauses[clauses.count - 1] += words(String(part))
             if part.last.map(".,;:!?".contains) == true { clauses.append([]) }
         }
-        stems = Set(clauses.joined().map(Self.stem))
-        if !stems.isDisjoint(with: Self.weekdays) { valueKinds.insert("day") }
         for clause in clauses {
-            for position in clause.indices {
+            let affirmed = clause.prefix { !Self.denying.contains($0) }
+            let plain = affirmed.filter { $0 != "now" }
+            stated.formUnion(plain.map(Self.stem) + zip(plain, plain.dropFirst()).map(Self.pattern))
+            for position in clause.indices where position < affirmed.count || clause[position].hasPrefix("any") {
                 read(clause[position], between: clause[..<position], clause[(position + 1)...])
             }
         }
+        // A later text that reports the same change is then a repetition.
+        stated.subtract(ended.flatMap(\.thing))
     }
 
     func replaces(_ earlier: ReportedChange) -> Bool {
-        // A text that reports the same change is a repetition.
-        let stated = earlier.stems.subtracting(earlier.ended.joined())
-        if ended.contains(where: { !$0.isEmpty && $0.isSubset(of: stated) }) { return true }
-        let hasSameKind = !valueKinds.isDisjoint(with: earlier.valueKinds)
-        return assignments.contains { subject, value in
-            let shared = subject.intersection(stated).count
-            return !value.isSubset(of: stated) && (hasSameKind ? 2 * shared : shared) >= subject.count
-        }
+        ended.contains { !$0.thing.isEmpty && earlier.stated.isSuperset(of: $0.thing.union($0.place)) }
+            || assignments.contains {
+                earlier.stated.isSuperset(of: $0.subject) && !earlier.stated.isSuperset(of: $0.value)
+            }
     }
 
     private mutating func read(_ word: String, between before: Words, _ after: Words) {
-        if word.allSatisfy(\.isNumber), after.first?.first?.isLetter == true {
-            valueKinds.formUnion(Self.names(after.prefix(1)))
-        }
         if Self.ending.contains(word) {
-            let isPassive = after.isEmpty || before.last.map(Self.auxiliaries.contains) == true
-            ended.append(isPassive ? Self.names(before) : Self.phrase(after))
+            readEnd(between: before, after)
+        } else if word == "no", after.first == "longer" {
+            ended.append((Self.names(after.dropFirst()), Self.names(before)))
         } else if let next = after.first, Self.ending.contains("\(word) \(next)") {
-            // In *I am no longer allergic to nuts*, every word tells which fact is meant.
-            let isStatement = next == "longer" || after.count == 1
-            ended.append(isStatement ? Self.names(before + after.dropFirst()) : Self.phrase(after.dropFirst()))
-        } else if Self.moving.contains(word) {
-            if let from = after.firstIndex(of: "from") { return ended.append(Self.phrase(after[from...])) }
-            guard let to = after.firstIndex(of: "to") else { return }
-            let object = Self.names(after[..<to])
-            assignments.append((object.isEmpty ? Self.names(before) : object, Self.phrase(after[to...])))
+            readEnd(between: before, after.dropFirst())
+        } else if Self.moving.contains(word), let start = after.firstIndex(where: ["from", "to"].contains) {
+            let subject = Self.names(start == after.startIndex ? before : after[..<start])
+            let named = Self.phrase(after[start...])
+            if after[start] == "from" { ended.append((named, subject)) } else { assignments.append((subject, named)) }
         } else if word == "now", Self.adding.isDisjoint(with: before + after) {
-            // The subject includes its verb, as in *X is now* and *X now uses*. Otherwise it is the clause's first half.
-            let all = before + after
-            var count = before.count + (before.last.map(Self.auxiliaries.contains) == true ? 0 : 1)
-            if before.isEmpty || after.isEmpty { count = (all.count + 1) / 2 }
-            let subject = all.prefix(count)
-            assignments.append(
-                (Self.names(subject).union(subject.suffix(1).map(Self.stem)), Self.names(all.dropFirst(count))))
+            readNow(between: before, after)
         }
+    }
+
+    /// *Sessions are deleted on logout* and *Cancelled orders are refunded* describe behaviour, and end nothing.
+    private mutating func readEnd(between before: Words, _ after: Words) {
+        if after.isEmpty || before.last.map(Self.auxiliaries.contains) == true {
+            let isHabit = ["is", "are"].contains(before.last) && ![nil, "and"].contains(after.first)
+            if !isHabit { ended.append((Self.names(before), [])) }
+        } else if Self.auxiliaries.isDisjoint(with: after) {
+            ended.append((Self.phrase(after), Self.phrase(after.drop { $0 != "from" && $0 != "in" })))
+        }
+    }
+
+    /// The subject includes its verb, as in *X is now*, *X is now stored* and *X now uses*. If *now* is the first or the
+    /// last word, the subject is the first half of the clause.
+    private mutating func readNow(between before: Words, _ after: Words) {
+        let all = Array(before + after)
+        let isParticiple = ["ing", "ed", "ly"].contains { after.first?.hasSuffix($0) == true }
+        var count = before.count + (before.last.map(Self.auxiliaries.contains) == true && !isParticiple ? 0 : 1)
+        if before.isEmpty || after.isEmpty { count = (all.count + 1) / 2 }
+        guard count < all.count else { return }
+        let verb = Self.pattern(all[count - 1], all[count])
+        assignments.append((Self.names(all[..<count]).union([verb]), Self.names(all[count...])))
+    }
+
+    /// A word with the preposition or article after it. *Is in src* and *is faster* are not two values of one thing.
+    private static func pattern(_ word: String, _ next: String) -> String {
+        "\(stem(word)) \(isName(next) ? "" : next)"
     }
 
     /// Returns the first run of words that name something.
@@ -93,7 +107,7 @@ struct ReportedChange {
     private static func names(_ words: Words) -> Set<String> { Set(words.filter(isName).map(stem)) }
 
     private static func isName(_ word: String) -> Bool {
-        !RecallTerms.stopWords.contains(word) && !["use", "uses", "used", "using", "both", "back"].contains(word)
+        !RecallTerms.stopWords.contains(word) && !fillers.contains(word)
     }
 
     private static func stem(_ word: String) -> String {
