@@ -37,6 +37,7 @@ struct WarningTests {
     @Test(
         arguments: [
             ("DELETE memories/CURRENT", "{}"), ("POST archive", "{'ids':['CURRENT']}"),
+            ("PUT memories/CURRENT", "{'namespace':'other'}"),
             ("POST forget", "{'pattern':'2200'}"), ("POST /api/v2/memories/CURRENT/erase", "{'wait_ms':0}"),
         ], [false, true])
     mutating func `a removal names the memory that is current again`(request: (String, String), hasGap: Bool) async {
@@ -75,6 +76,7 @@ struct WarningTests {
         ("GET recall?context=port&user_id=ann", "{}"), ("POST recall", "{'context':'port','user_id':'ann'}"),
         ("POST recall?user_id=ann", "{'context':'port'}"), ("GET search?q=port&user_id=ann", "{}"),
         ("GET memories?user_id=ann", "{}"), ("POST memories", "{'title':'t','content':'c','user_id':'ann'}"),
+        ("PUT memories/CURRENT", "{'id':'CURRENT','priority':4,'user_id':'ann'}"),
         ("POST memories/bulk", "[{'title':'t','content':'c','user_id':'ann'}]"),
     ])
     func `version 1 names the fields that it ignores`(route: String, body: String) async {

@@ -60,11 +60,14 @@ import Testing
         expectSame(await texts("recall", "'query':'unit tests run',\(option)").first, "Unit tests run with Jest")
     }
 
-    @Test func `a table shows the current text in place of an outdated derived title`() async {
+    @Test(arguments: [("recall", "'context':'cache'"), ("search", "'query':'cache'"), ("list", "")])
+    func `a table shows the current text in place of an outdated derived title`(tool: String, json: String) async {
+        await remember("The cache is small")
         let id = await remember("The cache is Redis")
         await node.expect(200, "PUT memories/\(id)", "{'content':'The cache is Valkey'}", by: "root")
-        let table = await node.rpc("tools/call", "'name':'memory_recall','arguments':{'context':'cache'}", by: "root")
+        let table = await node.rpc("tools/call", "'name':'memory_\(tool)','arguments':{\(json)}", by: "root")
         #expect(table.text.contains("|The cache is Valkey|"))
+        #expect(table.text.contains("|The cache is small|"))
     }
 
     @Test func `a project sees its own memories and the global ones`() async {

@@ -134,9 +134,8 @@ struct UndoCommand: AsyncParsableCommand {
             if case .queued = result { return (true, result.warning) }
             return (false, result.warning)
         }
-        if case .queued = try await cluster.delete(id: id, expectedVersion: current, asOwner: asOwner) {
-            return (true, nil)
-        }
-        return (false, nil)
+        let (result, warning) = try await cluster.delete(id: id, expectedVersion: current, asOwner: asOwner)
+        if case .queued = result { return (true, warning) }
+        return (false, warning)
     }
 }

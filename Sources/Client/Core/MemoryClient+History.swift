@@ -135,11 +135,12 @@ extension MemoryClient {
     }
 
     /// Executes a deletion of an undo plan.
-    package func delete(id: String, expectedVersion: Int, asOwner: Bool) async throws(ClientError) -> DeleteResult {
+    package func delete(
+        id: String, expectedVersion: Int, asOwner: Bool
+    ) async throws(ClientError) -> (result: DeleteResult, warning: String?) {
         try await delete(
             id: id, query: asOwner ? "?as_owner=true" : "", headers: [.init("If-Match", "\"\(expectedVersion)\"")],
-            idempotencyKey: nil
-        ).result
+            idempotencyKey: nil)
     }
 
     private static func path(_ id: String, _ action: String) -> String {

@@ -19,8 +19,8 @@ extension RouteCall {
 
     /// Returns a warning that names the fields which a route of version 1 ignores. Clients of v0.6.3 rely on its success.
     /// - Parameter bodies: The objects that have the route's fields, unless these are in the query.
-    func ignoredFields(besides known: Shape, in bodies: [BodyFields]? = nil) -> JSONValue? {
-        func isUnknown(_ key: String) -> Bool { !known.members.contains { $0.name == key } }
+    func ignoredFields(besides known: Shape, or others: [String] = [], in bodies: [BodyFields]? = nil) -> JSONValue? {
+        func isUnknown(_ key: String) -> Bool { !known.members.contains { $0.name == key } && !others.contains(key) }
         var names = query.keys.filter { bodies != nil || isUnknown($0) }
         for body in bodies ?? [] { names += body.keys.filter { isUnknown($0) && body.present($0) != nil } }
         names.removeAll { $0.isEmpty || $0 == "partial" || Self.alwaysAllowed.contains($0) }

@@ -9,7 +9,7 @@ public final class RequestWarnings: Sendable {
 
     public var isEmpty: Bool { texts.withLock { $0.isEmpty } }
 
-    func add(_ text: String) { texts.withLock { $0.append(text) } }
+    public func add(_ text: String) { texts.withLock { $0.append(text) } }
 
     /// Adds the warnings to the member `warning` of an object, or as lines to a text.
     public func added(to result: JSONValue) -> JSONValue {

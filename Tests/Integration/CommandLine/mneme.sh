@@ -74,6 +74,9 @@ test_mneme_says_which_text_is_current() {
         has "^warning: .*$old is current again" cat notes
     done
     id=$(mneme correct --json "$old" 'Ash Road' | jq -r .id)
+    mneme delete "$id"
+    mneme revert "$id" 2> notes
+    has "^warning: .*$old is outdated" cat notes
     mneme store -n home -T Address 'Elm Street' 2> notes
     has "^warning: .*$id is outdated" cat notes
     mneme store -n home -T 'Address of the office' 'Main Street' 2> notes
@@ -85,6 +88,7 @@ test_mneme_pins_and_forgets_by_id() {
     has 'p=10' mneme list
     ends 2 'cannot be used with' mneme forget "$id" -n other
     ends 1 'use --pattern' mneme forget briefly
+    ends 1 'not found' mneme forget "${id:0:1}"
     ends 2 'unexpected argument' ai-memory forget "$id"
     has "^forgot: $id" mneme forget "${id:0:8}"
     mneme archive restore "$id"

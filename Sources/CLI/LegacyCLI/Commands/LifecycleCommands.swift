@@ -47,13 +47,18 @@ enum LifecycleCommands {
     /// The `forget` of `mneme`, which also takes an id.
     static let forgetWithID = Subcommand(
         "forget", "Archive one memory, or all that match a filter",
-        [.id.optional.excluding("namespace", "pattern", "tier")] + forget.parameters
+        [
+            .argument("id", help: "Id of the memory, or its first eight characters").optional.excluding(
+                "namespace", "pattern", "tier")
+        ] + forget.parameters
     ) { call in
         guard let given = call["id"] else { return try await forget.handler?(call) ?? () }
         let store = try await call.store()
         let missing = CommandFailure("not found: \(given); to forget memories by their words, use --pattern")
         guard let memory = try await store.find(given)?["memory"] else { throw missing }
         let id = memory.string("id")
+        // A shorter prefix, such as a word or the position of a hit, would select an arbitrary memory.
+        guard given.count >= MemoryText.shortID(id).count else { throw missing }
         let request: JSONValue = ["ids": [.string(id)], "reason": "forget"]
         if call.flag("dry-run") {
             try await requireDryRuns(store)
@@ -307,7 +312,8 @@ enum LifecycleCommands {
         call.report(
             list: "archived", rows, unit: "archived memories", none: "no archived memories",
             table: call.table(
-                rows, ["ID": "id", "TITLE": "title", "REASON": "archive_reason", "ARCHIVED": "archived_at"],
+                rows.map { $0.adding("title", .string($0.shownTitle)) },
+                ["ID": "id", "TITLE": "title", "REASON": "archive_reason", "ARCHIVED": "archived_at"],
                 whole: ["ID"])
         ) { "[\(MemoryText.shortID($0.string("id")))] \($0.shownTitle) (archived: \($0.string("archived_at")))" }
     }

@@ -19,7 +19,7 @@ struct CuratorLog {
     func consolidate(_ originals: [JSONValue], into summary: String) async throws {
         let kept = try Self.fitting(.array(originals))
         let id = try await store.consolidate(
-            originals.map { $0.string("id") }, title: "[consolidated] " + originals[0].string("title"),
+            originals.map { $0.string("id") }, title: "[consolidated] " + originals[0].shownTitle,
             summary: summary,
             namespace: originals[0].string("namespace"),
             tier: originals.contains { $0["tier"] == "long" } ? "long" : "mid")

@@ -35,7 +35,7 @@ extension Shape {
         "updated_at": .time, "last_accessed_at?": .time, "expires_at?": .time, "metadata": .anyObject,
         "attested?": .text.described("The signer whose signature was verified."),
         "version?": .count.described("The value for `If-Match`. Only with `versions`, and in related memories."),
-        "warning?": .text.described("After an update, names the memory that the new text has made outdated."),
+        "warning?": .text.described("After an update, names ignored fields and other memories that it has affected."),
     ]).named("Memory")
 
     static let versionsFlag = flag.described("Include the `version` of each memory.")

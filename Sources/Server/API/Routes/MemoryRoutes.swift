@@ -143,6 +143,11 @@ enum MemoryRoutes {
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
         let result = try await call.operations.update(
             id: call.parameter, input, expectedVersion: version, call.claimant(fields))
+        // Clients send back the whole memory that they have read.
+        let echoed = Shape.memory.members.map(\.name) + ["agent_id", "links", "memory"]
+        if let text = call.ignoredFields(besides: Shapes.change, or: echoed, in: [fields])?.stringValue {
+            call.caller.warnings?.add(text)
+        }
         switch result.value {
         case .done(let memory):
             return APIResponse(200, json: memory.json, at: result.stamp).tagged(version: memory.version)

@@ -143,7 +143,10 @@ enum SearchTools {
         let isTable = call.table != nil
         return try await call.list(key, page, limit: limit) { writer, row in
             var memory = row
-            if isTable { memory.content = "" }
+            if isTable {
+                memory.title = ShownMemory(row).title
+                memory.content = ""
+            }
             writer.memory(memory)
         }.adding("hint", page.hint.map(JSONValue.string))
     }

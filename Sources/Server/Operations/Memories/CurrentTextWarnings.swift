@@ -11,7 +11,8 @@ extension MemoryOperations {
                 return
             }
         case (.governed, _): isBrief = true
-        case (.archive, _), (.forget, _), (.consolidate, _), (.erase, _), (.restore, _), (.decide, _): break
+        case (.archive, _), (.forget, _), (.consolidate, _), (.erase, _), (.restore, _), (.revert, _), (.decide, _):
+            break
         default: return
         }
         let now = now().text

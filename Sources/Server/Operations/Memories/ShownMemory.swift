@@ -10,7 +10,7 @@ public struct ShownMemory {
 
     public init(_ memory: Memory) { self.init(memory.title, content: memory.content, metadata: memory.metadataObject) }
 
-    /// Takes a memory as a response has it.
+    /// Takes a memory as a response has it. One without content keeps its title.
     public init(_ row: JSONValue) {
         self.init(
             row["title"]?.stringValue ?? "", content: row["content"]?.stringValue ?? "",
@@ -21,7 +21,7 @@ public struct ShownMemory {
         let current = DerivedTitle(of: content)
         let isCurrent = current.matches(stored)
         hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
-        title = hasDerivedTitle && !isCurrent ? current.text : stored
+        title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : stored
     }
 
     /// Returns the content or a part of it, after the title if that says something else.

@@ -20,7 +20,7 @@ extension StoreReader {
         ) { statement throws(StoreError) in try Change(statement) }
         var visited: Set<String> = []
         for change in changes {
-            let isWrite = change.kind == .stored || change.kind == .restored
+            let isWrite = [.stored, .restored, .linked].contains(change.kind) && change.leftNamespace == nil
             var open = try supersededIDs(by: change)
             while (isWrite ? found.displaced : found.currentAgain).count <= CurrentTextChange.idsMax,
                 let id = open.popLast()
@@ -31,7 +31,8 @@ extension StoreReader {
                     open += try supersededIDs(of: id)
                     continue
                 }
-                guard canSee(memory), change.namespace ?? memory.namespace == memory.namespace else { continue }
+                guard canSee(memory), change.leftNamespace ?? change.namespace ?? memory.namespace == memory.namespace
+                else { continue }
                 let current = try successors(of: memory, now: now).last
                 if isWrite, current == change.id { found.displaced.append(id) }
                 if !isWrite, current == nil { found.currentAgain.append(id) }
@@ -58,6 +59,9 @@ extension StoreReader {
                 .filter { $0.sourceID == change.id && $0.relation == SuccessorChains.relation }.map(\.targetID)
         // This is all that an erasure leaves of a link.
         case .unlinked where change.detail == SuccessorChains.relation: return change.other.map { [$0] } ?? []
+        case .linked where change.detail == SuccessorChains.relation && change.origin != Change.cascade:
+            return change.other.map { [$0] } ?? []
+        case .stored where change.leftNamespace != nil: return try supersededIDs(of: change.id)
         case .stored:
             return try database.rows(
                 """
@@ -67,5 +71,12 @@ extension StoreReader {
             ) { $0.text(0) }
         default: return []
         }
+    }
+}
+
+extension Change {
+    /// The namespace from which this change has moved its memory.
+    fileprivate var leftNamespace: String? {
+        kind == .stored && otherPlace?.namespace != namespace ? otherPlace?.namespace : nil
     }
 }
