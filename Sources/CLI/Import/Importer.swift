@@ -69,16 +69,17 @@ public struct Importer: Sendable {
     public func run(
         path: String, progress: (String, Int, Int) -> Void
     ) async throws(ToolError) -> Report {
-        try await run(try ImportFile.open(path), progress: progress)
+        try await run(try ImportFile.open(path), cleansRows: true, progress: progress)
     }
 
-    /// Imports an export that is already parsed.
+    /// Imports an export that is already parsed. Its rows are not cleaned, because the caller has chosen their names.
     public func run(export: JSONValue) async throws(ToolError) -> Report {
-        try await run(try JSONImportSource(export, path: "the export")) { _, _, _ in }
+        try await run(try JSONImportSource(export, path: "the export"), cleansRows: false) { _, _, _ in }
     }
 
-    private func run(_ source: any ImportSource, progress: (String, Int, Int) -> Void) async throws(ToolError) -> Report
-    {
+    private func run(
+        _ source: any ImportSource, cleansRows: Bool, progress: (String, Int, Int) -> Void
+    ) async throws(ToolError) -> Report {
         var source = source
         var report = Report(leftOut: source.leftOut)
         report.warnings = source.warnings
@@ -89,7 +90,7 @@ public struct Importer: Sendable {
             var sent = 0
             while true {
                 var rows = try source.next(table, limit: Self.rowsMax)
-                for index in rows.indices where source.mayBeUnvalidated(rows[index]) {
+                for index in rows.indices where cleansRows && source.mayBeUnvalidated(rows[index]) {
                     if let note = LegacyRow.clean(&rows[index]) { report.add(note: note) }
                 }
                 let version = Self.formatVersion(of: rows, in: table)
