@@ -86,6 +86,15 @@ import Testing
         #expect(peer.memories.map(\.title) == ["renamed"])
     }
 
+    @Test func `a relayed rename does not send a node's archiving back to it`() async throws {
+        let id = try await write("POST", "/memories", ["title": "plan", "content": "c"])
+        try await write("PUT", "/memories/\(id)", ["title": "new plan"])
+        try await write("POST", "/archive", ["ids": [.string(id)]])
+        try await write("POST", "/archive/\(id)/restore", isPushed: false)
+        try await push()
+        #expect(peer.memories.map(\.title) == ["new plan"])
+    }
+
     @Test(arguments: [true, false])
     func `names that differ in spaces stay apart, and can be edited`(isPushed: Bool) async throws {
         var id = ""

@@ -75,6 +75,9 @@ extension StoreReader {
     private func itemFreeingTitle(_ change: Change) throws(StoreError) -> [PushItem] {
         if let live = try memory(id: change.id) { return [try item(live, change, isOutdated: true)] }
         if try isDeleted(change.id) { return [try removalItem(.deletions, change)] }
+        // Another store's archiving is not relayed, because the peer may have restored the memory since.
+        let archiving = Change(number: change.number, kind: .archived, id: change.id)
+        if change.origin != nil, try lastOrigin(of: archiving) != nil { return [] }
         return try isArchivedForPeers(change.id) ? [removalItem(.archives, change)] : []
     }
 
