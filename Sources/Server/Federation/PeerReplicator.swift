@@ -55,9 +55,8 @@ struct PeerReplicator: Sendable {
         var isCopyNext = false
         var failures = 0
         var lastFailure: UInt64 = 0
-        /// Whether the peer has appeared in the replicated state. If it later disappears, an operator has removed it to
-        /// request a full resend.
-        var isRecorded = false
+        /// The removals of the peer's record that have been handled. An operator removes it to request a full resend.
+        var removalCount: Int?
         var deadLetterRetryAt: UInt64
         var deadLetterFailures = 0
         /// Retries continue after this change, so that lasting rejections do not keep later ones from their turn.
@@ -93,11 +92,14 @@ struct PeerReplicator: Sendable {
         var progress: Progress?
         while !Task.isCancelled {
             do throws(ServiceError) {
-                if progress == nil { progress = try await initialProgress() }
+                let removalCount = monitor.current.removalCounts[address]
+                if progress == nil {
+                    progress = try await initialProgress()
+                } else if progress?.removalCount != removalCount {
+                    progress = restartWithFullCopy()
+                }
+                progress?.removalCount = removalCount
                 guard var current = progress else { continue }
-                let isKnown = monitor.current.peers[address] != nil
-                if current.isRecorded, !isKnown { current = restartWithFullCopy() }
-                current.isRecorded = current.isRecorded || isKnown
                 try await step(&current)
                 progress = current
             } catch {
@@ -156,13 +158,14 @@ struct PeerReplicator: Sendable {
         let start = clock.monotonicNanoseconds()
         let work = try await nextWork(progress, nowNanoseconds: start)
         if case .idle = work.step {
-            let (address, position, isNoted) = (address, progress.position, progress.isRecorded)
+            let position = progress.position
+            let removalCount = progress.removalCount
             let relayWait = progress.planner.postponedWait.map { $0 / 1_000_000 + 1 }
             let retryWait =
                 progress.deadLetterRetryAt > start ? Int64((progress.deadLetterRetryAt - start) / 1_000_000) + 1 : nil
             let wait = [relayWait, retryWait].compactMap(\.self).reduce(Self.idleMilliseconds, min)
             _ = await monitor.wait(milliseconds: wait) { state in
-                state.lastChange > position || (isNoted && state.peers[address] == nil)
+                state.lastChange > position || state.removalCounts[address] != removalCount
             }
             return
         }

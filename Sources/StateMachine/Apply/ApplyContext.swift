@@ -117,7 +117,9 @@ package final class ApplyContext {
         changeCounters = counters
         retention = try RetentionState(database)
         try loadCapacity()
+        let removalCounts = peerProgress.removalCounts
         peerProgress = try PeerProgress(database, lastChange: counters.last)
+        peerProgress.removalCounts = removalCounts
         agreedTime = try Self.readAgreedTime(database)
         nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
         try findTextIndexes()

@@ -170,5 +170,8 @@ public struct PeerProgress: Hashable, Sendable {
     /// Number of the newest change.
     public var lastChange: Int64 = 0
     public var peers: [String: Position] = [:]
+    /// How often this process has removed the record of each peer. `peers` may never show a removal, because a progress
+    /// update in flight creates the record again. The counts are not replicated, so no command may read them.
+    public var removalCounts: [String: Int] = [:]
     public init() {}
 }

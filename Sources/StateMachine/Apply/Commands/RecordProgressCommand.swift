@@ -144,6 +144,7 @@ extension ApplyContext {
         try removeDeadLetters(of: address)
         try remove(.peers, key: [.text(address)])
         peerProgress.peers[address] = nil
+        peerProgress.removalCounts[address, default: 0] += 1
     }
 
     private func peer(_ address: String) throws(StoreError) -> Peer? {
