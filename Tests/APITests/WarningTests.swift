@@ -67,6 +67,7 @@ struct WarningTests {
         ("PUT memories/OLD", "{'priority':3}"), ("PUT memories/CURRENT", "{'content':'2300'}"),
         ("POST recall", "{'context':'port','partial':true,'as_agent':'a','user_id':null}"),
         ("GET memories?versions=true&as_agent=a", "{}"),
+        ("PUT memories/CURRENT?agent_id=root", "{'priority':3}"),
     ])
     func `other requests have no warning`(route: String, body: String) async {
         expectSame(await warning(route, body), "")

@@ -18,10 +18,14 @@ extension RouteCall {
     }
 
     /// Returns a warning that names the fields which a route of version 1 ignores. Clients of v0.6.3 rely on its success.
-    /// - Parameter bodies: The objects that have the route's fields, unless these are in the query.
-    func ignoredFields(besides known: Shape, or others: [String] = [], in bodies: [BodyFields]? = nil) -> JSONValue? {
+    /// - Parameters:
+    ///   - bodies: The objects that have the route's fields, unless these are in the query.
+    ///   - inQuery: The query fields that a route with a body also reads.
+    func ignoredFields(
+        besides known: Shape, or others: [String] = [], in bodies: [BodyFields]? = nil, inQuery: [String] = []
+    ) -> JSONValue? {
         func isUnknown(_ key: String) -> Bool { !known.members.contains { $0.name == key } && !others.contains(key) }
-        var names = query.keys.filter { bodies != nil || isUnknown($0) }
+        var names = query.keys.filter { bodies == nil ? isUnknown($0) : !inQuery.contains($0) }
         for body in bodies ?? [] { names += body.keys.filter { isUnknown($0) && body.present($0) != nil } }
         names.removeAll { $0.isEmpty || $0 == "partial" || Self.alwaysAllowed.contains($0) }
         guard !names.isEmpty else { return nil }

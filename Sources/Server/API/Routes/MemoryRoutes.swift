@@ -145,9 +145,8 @@ enum MemoryRoutes {
             id: call.parameter, input, expectedVersion: version, call.claimant(fields))
         // Clients send back the whole memory that they have read.
         let echoed = Shape.memory.members.map(\.name) + ["agent_id", "links", "memory"]
-        if let text = call.ignoredFields(besides: Shapes.change, or: echoed, in: [fields])?.stringValue {
-            call.caller.warnings?.add(text)
-        }
+        let warning = call.ignoredFields(besides: Shapes.change, or: echoed, in: [fields], inQuery: ["agent_id"])
+        if let text = warning?.stringValue { call.caller.warnings?.add(text) }
         switch result.value {
         case .done(let memory):
             return APIResponse(200, json: memory.json, at: result.stamp).tagged(version: memory.version)
