@@ -64,7 +64,7 @@ OLDEST_SWIFT = Requirement(
     f'{CHROOT.probe} && [ "$(uname -m)" = x86_64 ] && ! {PLATFORMS}/arm64 --withdrawn')
 HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
-# Every release, oldest first.
+# The releases with client packages, oldest first.
 RELEASE_COMMITS = {"0.2.0": "9b9748a9", "0.3.0": "6da3845d", "0.4.0": "33e81ee9"}
 PREVIOUS_RELEASE = list(RELEASE_COMMITS.values())[-1]
 MUTANTS = ("build", "build-mutants")

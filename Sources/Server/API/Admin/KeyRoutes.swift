@@ -215,7 +215,7 @@ private enum Shapes {
 
     static let createdKey = key.adding([
         "mode": Shape.keyMode, "secret?": .text.described("Returned only in this response."),
-        "warning?": .text.described("Names a rule of the provider that may match nobody."),
+        "warning?": .text.described("Names a rule of the provider that may match no user."),
     ])
     .named("MadeKey")
 }

@@ -107,7 +107,7 @@ extension ApplyContext {
             report.skipped += 1
             try resendState(.deleted, incoming, detail: Change.laterTextRefused)
             return false
-        case .laterText where !isFederated && !incoming.isExpired(at: at):
+        case .laterText where !isFederated && incoming.expiresAfter(at):
             try detachArchivedText(ofDeleted: incoming.id)
             try revive(incoming.id)
             return true
@@ -136,7 +136,7 @@ extension ApplyContext {
         if versions.contains(where: { $0.contentFingerprint(under: id) == fingerprint }) { return .covered }
         if try belongsToOtherID(incoming) { return .covered }
         if try isRecorded(incoming.titleFingerprint) || recorded.contains(Marker.erased) {
-            // Only the push of a store in a mesh shows that its client has written the whole text anew.
+            // Only the push of a store in a mesh shows that its client has written the whole text again.
             return isFederated && incoming.isAsCreated ? .laterText : .undecidable
         }
         if !recorded.isEmpty { return .laterText }

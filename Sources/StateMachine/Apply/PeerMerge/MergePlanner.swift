@@ -80,7 +80,7 @@ package struct MergePlanner {
         }
         if let holder { return .mergeInto(holder) }
         // An expired row would be collected at once, and come back with the next catch-up.
-        return incoming.isExpired(at: now) ? .ignore : .insert
+        return incoming.expiresAfter(now) ? .insert : .ignore
     }
 
     /// - Parameter holder: another memory that has the row's title.

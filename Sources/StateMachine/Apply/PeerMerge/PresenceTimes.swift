@@ -26,7 +26,7 @@ public struct PresenceTime: CommandBody {
 }
 
 extension Database {
-    /// - Returns: nil if the id was never deleted or revived while the store had peers.
+    /// - Returns: nil if the id was never deleted or revived while the store synced with others.
     package func presenceTime(of id: String) throws(StoreError) -> Int64? {
         guard has(.mergeAndAuthFixes) else { return nil }
         return try row("SELECT at FROM presence_times WHERE id = ?1", [.text(id)]) { $0.int64(0) }

@@ -117,11 +117,9 @@ extension Memory {
         return memory
     }
 
-    func isExpired(at now: String) -> Bool { expiresAt.map { !Timestamp.isLater($0, than: now) } ?? false }
-
     /// The memory without its expiry time, if that time has passed.
     func withoutPastExpiry(at now: String) -> Memory {
-        guard isExpired(at: now) else { return self }
+        if expiresAfter(now) { return self }
         var memory = self
         memory.expiresAt = nil
         return memory

@@ -10,7 +10,7 @@ public struct CurrentTextChange: Sendable {
 }
 
 extension StoreReader {
-    /// Reads that from the changes of a log entry. It names only memories that the reader can see.
+    /// Returns the memories that a log entry has made current or outdated, among those that the reader can see.
     public func currentTextChange(atIndex index: UInt64, now: String) throws(StoreError) -> CurrentTextChange {
         var found = CurrentTextChange()
         guard database.has(.history) else { return found }

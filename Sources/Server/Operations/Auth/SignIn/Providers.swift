@@ -122,7 +122,8 @@ extension MemoryOperations {
     func requireUsable(_ provider: IdentityProvider, _ caller: Caller) async throws(OperationError) {
         for rule in provider.rules where ClaimRule.hasCapitalOperator(rule) {
             caller.warnings?.add(
-                "The rule '\(Validation.shortened(rule))' may match nobody: only 'and' in lower case joins conditions.")
+                "The rule '\(Validation.shortened(rule))' may match no user: only 'and' in lower case joins conditions."
+            )
         }
         let level = provider.requiredLevel
         let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
