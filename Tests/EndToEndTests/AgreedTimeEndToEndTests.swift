@@ -92,7 +92,9 @@ import Testing
             #expect(try await fixture.store("plan")["id"] != first)
             #expect(try await fixture.archived().sorted() == ["old", "plan"])
             fixture.setClock(3 * Self.day, steady: Self.day)
-            #expect(try await fixture.collect()["expired_deleted"] == 1)
+            // The node's own collection is due too, and may come first.
+            #expect(try await fixture.collect()["deferred"] == nil)
+            #expect(try await fixture.archived().sorted() == ["old", "plan", "plan"])
         }
     }
 
