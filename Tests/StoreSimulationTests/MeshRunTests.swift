@@ -4,7 +4,8 @@ import Testing
 /// Runs the title workload on simulated federated stores. `make mesh-sim` runs more seeds.
 @Suite struct MeshRunTests {
     /// In seeds 272 and 378, an imported row arrives through v0.6.3 before the news that its id was revived.
-    @Test(arguments: Array(UInt64(1)...20) + [272, 329, 378, 480])
+    /// In seed 337, a late restore gives a new time to the copy of another memory's text.
+    @Test(arguments: Array(UInt64(1)...20) + [272, 329, 337, 378, 480])
     func `no acknowledged memory is lost`(seed: UInt64) async throws {
         let check = try await MeshRun(seed: seed).perform()
         #expect(check.validity == .valid, "\(check.violations.first?.text ?? "")")

@@ -34,6 +34,8 @@ extension ApplyRule {
     static let laterTextSurvivesDeletion = mergeFixes
     /// A merged id that only a push by v0.6.3 has named does not become live until a peer sends it again.
     static let pushedIDNeedsConfirmation = mergeFixes
+    /// A waiting rename does not bring the text of its title's holder, even if a restore has given that a new time.
+    static let restoredCopyIsNoEdit = mergeFixes
     /// An import ends a link that is still valid here.
     static let importEndsLink = mergeFixes
     /// An import does not merge two ids whose titles differ in Unicode composition.

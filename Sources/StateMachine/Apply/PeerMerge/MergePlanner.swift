@@ -114,6 +114,7 @@ package struct MergePlanner {
     private func isOwnText(_ incoming: Memory, live: Memory, holder: Memory) throws(StoreError) -> Bool {
         if try isCopy(incoming) || holder.versionFingerprint == incoming.versionFingerprint { return false }
         if isFirstHand { return true }
+        if database.has(.restoredCopyIsNoEdit), holder.textFingerprint == incoming.textFingerprint { return false }
         return try isWrittenFirstHand(live) ? isWrittenFirstHand(holder) : false
     }
 
