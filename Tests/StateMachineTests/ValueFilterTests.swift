@@ -25,6 +25,7 @@ import struct RaftCore.SplitMix64
         ("{'a':{'$lt':1e400}}", "{'a':9E+399}", "{'a':1e99999999999999999999999}"),
         ("{'a':{'$gt':5}}", "{'a':10}", "{'a':'9'}"), ("{'a':{'$lte':-0.05}}", "{'a':-5e-2}", "{'a':-0.049}"),
         ("{'a':null}", "{'a':null}", "{}"), ("{'a':{'$ne':1}}", "[]", "{'a':1}"),
+        ("{'a':{'$contains':'x'}}", "{'a':['y','x']}", "{'a':{'b':'x'}}"),
         ("{'a':{}}", "{'a':{'b':1}}", "{'a':[]}"),
         ("{'a':'\u{e9}'}", #"{'\u0061':'\u00E9'}"#, "{'a':'e\u{301}'}"),
         ("{'a':'\u{1f600}'}", #"{'a':'\ud83d\ude00'}"#, #"{'a':'\ud83d'}"#),
@@ -106,7 +107,7 @@ private struct FilterModel {
 
     mutating func filter(depth: Int) -> JSONValue {
         switch random.next(below: depth > 0 ? 12 : 5) {
-        case 0: [pick(["$eq", "$ne"]): value(depth: 1)]
+        case 0: [pick(["$eq", "$ne", "$contains"]): value(depth: 1)]
         case 1: [pick(["$gt", "$gte", "$lt", "$lte"]): pick(Self.ordered)]
         case 2: [pick(["$in", "$nin"]): .array(some { $0.value(depth: 1) })]
         case 3: ["$exists": pick([true, false])]
@@ -138,6 +139,7 @@ private struct FilterModel {
         case "$gte", "$lte": return holds(String(key.dropLast()), operand, subject) || holds("$eq", operand, subject)
         case "$in": return list.contains { holds("$eq", $0, subject) }
         case "$nin": return !holds("$in", operand, subject)
+        case "$contains": return subject?.arrayValue?.contains { holds("$eq", operand, $0) } ?? false
         case "$exists": return operand == .bool(subject != nil)
         case "$not": return !holds(operand, subject)
         case "$and": return list.allSatisfy { holds($0, subject) }

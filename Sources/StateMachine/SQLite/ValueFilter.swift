@@ -19,6 +19,8 @@ public struct ValueFilter: Hashable, Sendable {
         case exists
         case isObject
         case isIn(Set<FilterOperand>)
+        /// The subject is an array with this element.
+        case contains(FilterOperand)
         case isOrdered(FilterOperand, accepted: ClosedRange<Int>)
     }
 
@@ -85,6 +87,7 @@ private struct FilterEvaluation {
     /// For each object read so far, the offsets of the members that the filter names.
     var objects: [Int: [Int: Int]] = [:]
     var operands: [Int: FilterOperand] = [:]
+    var arrays: [Int: Set<FilterOperand>] = [:]
 
     /// - Parameter subject: The offset of a value, or nil for a missing member.
     mutating func holds(_ condition: ValueFilter.Condition, at subject: Int?) -> Bool {
@@ -96,6 +99,7 @@ private struct FilterEvaluation {
         case .exists: subject != nil
         case .isObject: subject.map { text.kind(at: $0) } == .object
         case .isIn(let allowed): subject.map { allowed.contains(operand(at: $0)) } ?? false
+        case .contains(let element): subject.map { elements(at: $0).contains(element) } ?? false
         case .isOrdered(let bound, let accepted):
             subject.flatMap { operand(at: $0).compared(to: bound) }.map(accepted.contains) ?? false
         }
@@ -122,6 +126,14 @@ private struct FilterEvaluation {
             if let number = filter.names[decoded] { found[number] = child.value }
         }
         objects[object] = found
+        return found
+    }
+
+    private mutating func elements(at offset: Int) -> Set<FilterOperand> {
+        if let known = arrays[offset] { return known }
+        guard text.kind(at: offset) == .array else { return [] }
+        let found = Set(text.children(at: offset).map { operand(at: $0.value) })
+        arrays[offset] = found
         return found
     }
 
@@ -190,6 +202,7 @@ private struct FilterParser {
             var allowed = Set<FilterOperand>()
             for element in try elements(of: name, at: offset) { allowed.insert(try operand(at: element)) }
             return name == "$in" ? .isIn(allowed) : .not(.isIn(allowed))
+        case "$contains": return .contains(try operand(at: offset))
         case "$exists":
             guard case .bool(let exists) = try operand(at: offset) else {
                 throw Invalid(message: "$exists in a filter must be true or false")
@@ -206,7 +219,7 @@ private struct FilterParser {
         default:
             throw Invalid(
                 message: "filter has the unknown operator \(JSONValue.string(name).text); "
-                    + "use $eq, $ne, $gt, $gte, $lt, $lte, $in, $nin, $exists, $and, $or or $not")
+                    + "use $eq, $ne, $gt, $gte, $lt, $lte, $in, $nin, $contains, $exists, $and, $or or $not")
         }
     }
 
