@@ -76,6 +76,12 @@ struct FactTests {
         #expect(await listed("'hook':true,'limit':5") == ["Pinned", "Three", "Two", "One", "Never push"])
     }
 
+    @Test func `newer notes do not displace the rules at the start`() async throws {
+        for number in 1...8 { try await remember("Never do thing \(number)") }
+        for number in 1...6 { try await store(String(repeating: "A long note. ", count: 300), titled: "\(number)") }
+        #expect(await listed("'hook':true,'limit':8").count { $0.hasPrefix("Never") } == 8)
+    }
+
     @Test(arguments: [false, true]) func `only the memories that are shown count an access`(isHook: Bool) async throws {
         for title in ["A", "B", "C", "D"] { try await store("lantern", titled: title) }
         _ = await tool("recall", "'query':'lantern','limit':2,'hook':\(isHook)")

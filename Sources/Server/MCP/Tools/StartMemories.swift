@@ -47,18 +47,21 @@ enum StartMemories {
             }
         }
         take(candidatesMax, of: (global + own).filter { $0.priority >= RememberCommand.pinnedPriority })
-        take(globalShare, of: global.filter(isRule) + global.filter { $0.content.utf8.count <= shortBytesMax })
-        take(newestShare, of: own)
+        take(globalShare, of: global.filter(isRule) + global.filter(isShort))
+        take(newestShare, of: own.filter(isShort))
         // The last write may have given an old memory a new text.
-        take(1, of: own.filter { $0.namespace == project }.max { $0.version < $1.version }.map { [$0] } ?? [])
+        let lastWritten = own.filter { $0.namespace == project && isShort($0) }.max { $0.version < $1.version }
+        take(1, of: lastWritten.map { [$0] } ?? [])
         take(ruleShare, of: own.filter(isRule))
         take(candidatesMax, of: all.filter { !isRule($0) })
         take(candidatesMax, of: candidates)
         return ordered
     }
 
+    private static func isShort(_ memory: Memory) -> Bool { memory.content.utf8.count <= shortBytesMax }
+
     private static func isRule(_ memory: Memory) -> Bool {
-        guard memory.content.utf8.count <= shortBytesMax else { return false }
+        guard isShort(memory) else { return false }
         let words = memory.content.lowercased().split { !$0.isLetter }
         return words.contains(where: ruleWords.contains) || words.first.map(ruleOpenings.contains) == true
     }
