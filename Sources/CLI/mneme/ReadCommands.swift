@@ -89,7 +89,8 @@ struct RecallCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Ranking method: default, compat, keyword or vector.") var ranking: String?
     @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
     @Flag(name: .long, help: "Show the components of each score.") var explain = false
-    @Flag(name: .long, help: "Show the most relevant passage instead of the beginning.") var snippet = false
+    @Flag(name: .long, help: "Show the most relevant passage instead of the beginning, as on a terminal.") var snippet =
+        false
     @Flag(name: .long, help: "Do not count this recall as an access.") var noTouch = false
     @Flag(inversion: .prefixedNo, help: "Rerank the best candidates. (default: the node's setting)")
     var rerank: Bool?
@@ -107,9 +108,10 @@ struct RecallCommand: AsyncParsableCommand {
             namespace: namespace, tier: tier, limit: limit, since: since, until: until, tag: tags, asAgent: asAgent)
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
+        let isForPerson = MemoryText.current.usesColor && !client.json
         var manner = RecallManner(
             ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
-            quotes: snippet)
+            quotes: snippet || isForPerson)
         manner.minScore = minScore
         manner.addsLaterFacts = laterFacts ?? (ranking ?? "default" == "default")
         manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
@@ -121,7 +123,7 @@ struct RecallCommand: AsyncParsableCommand {
             return
         }
         let mode = page.document["mode"]?.stringValue ?? "keyword"
-        if MemoryText.current.usesColor, !explain, !page.memories.isEmpty {
+        if isForPerson, !explain, !page.memories.isEmpty {
             Console.write(page.memories.map { RecalledText.line($0) + "\n" }.joined())
         } else {
             MemoryOutput.recalled(page.memories, context: context, mode: mode, barShowsScore: true)

@@ -11,7 +11,7 @@ enum RecalledText {
 
     static func line(_ memory: MemoryRecord) -> String {
         let metadata = memory.fields["metadata"]?.objectValue ?? JSONObject()
-        let time = Memory.statedAt(created: memory.createdAt, updated: memory.updatedAt, metadata: metadata)
+        let time = ShownMemory.time(created: memory.createdAt, updated: memory.updatedAt, metadata: metadata)
         let date = Memory.date(of: time, utcOffsetMinutes: SystemText.utcOffsetMinutes())
         var heading = "\(MemoryText.shortID(memory.id))  \(date)  (\(memory.namespace))"
         let mark = ShownMemory.mark(
@@ -19,7 +19,10 @@ enum RecalledText {
             followedBy: memory.followedBy.map(MemoryText.shortID))
         if let mark { heading += "  " + mark }
         var text = memory.snippet ?? String(memory.content.prefix(charactersMax))
-        if memory.snippet == nil, text != memory.content { text += "…" }
+        let whole = WrittenText.trimmed(memory.content)
+        if case let part = WrittenText.trimmed(text), part != whole {
+            text = (whole.hasPrefix(part) ? "" : "…") + part + (whole.hasSuffix(part) ? "" : "…")
+        }
         text = ShownMemory(.object(memory.fields)).text(text)
         return heading.escapedLine + ("\n" + text.escapedBlock).replacing("\n", with: "\n  ")
     }

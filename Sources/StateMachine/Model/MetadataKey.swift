@@ -43,6 +43,10 @@ package enum MetadataKey {
     package static let importedAuthor = "imported_from_agent_id"
     /// The format from which `mneme mine` read the text.
     package static let minedFrom = "mined_from"
+    /// An object that maps the title under which a note's part was stored to its present title.
+    package static let minedTitle = "mined_title"
+    /// The present date of a note.
+    package static let minedDate = "mined_date"
     /// The conversation or note that has the text. Only the miner reads the other `mined_` members.
     package static let minedID = "mined_id"
 

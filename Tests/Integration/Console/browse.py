@@ -659,6 +659,13 @@ class Facts(OwnNode):
         expect(self.page.locator(selector)).to_contain_text("It is in the vault")
         self.assertNotIn("hunter2", self.page.locator(selector).inner_html())
 
+    def test_a_recall_shows_the_passage_that_answers_and_the_present_title_of_a_note(self):
+        filler = "The port is described elsewhere. " * 80
+        self.node.store("Old", f"{filler}Staging uses port 8443. {filler}", metadata={"mined_title": {"Old": "Hosts"}})
+        page = self.open(self.node.url, "memories?q=staging+port")
+        expect(page.locator(".row .excerpt")).to_contain_text("8443")
+        expect(page.locator(".row .title")).to_have_text("Hosts")
+
     def test_a_remembered_text_is_shown_once_and_stays_text(self):
         page = self.open(self.node.url, f"memories?id={self.node.remember(MARKUP)}")
         self.assertEqual([page.locator(part).inner_text().count(MARKUP) for part in (".row", ".memory")], [1, 1])

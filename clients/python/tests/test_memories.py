@@ -124,6 +124,18 @@ def test_results_carry_their_version(client: Client, name: str) -> None:
     assert len(client.recall("salary", namespace=name, later_facts=True)) >= 1
 
 
+def test_a_snippet_is_the_passage_that_answers(client: Client, name: str) -> None:
+    text = "Something else. " * 400 + "Staging uses port 8443."
+    client.remember(text, namespace=name)
+    (whole,) = client.recall("staging port", namespace=name, snippet=True)
+    assert whole.content == text
+    assert "8443" in str(whole)
+    assert len(str(whole)) < 1200
+    (cut,) = client.recall("staging port", namespace=name, snippet=True, budget_tokens=500)
+    assert cut.content_truncated
+    assert cut.content == whole.snippet
+
+
 def test_a_version_that_was_not_sent_is_no_permission_to_overwrite(client: Client, node: Node, name: str) -> None:
     client.remember("text", namespace=name)
     memory = _memories._memory(httpx.get(f"{node.url}/api/v1/memories?namespace={name}").json()["memories"][0])

@@ -74,7 +74,7 @@ const SETTINGS: Record<string, Rule> = {
   tags: oneOrMore(text), metadata: object, since: time, until: time, expiresAt: time,
   priority: count, limit: count, offset: count, depth: count, budgetTokens: count, waitSecs: count,
   confidence: number, minScore: number, ttlSecs: number,
-  subtree: flag, partial: flag, touch: flag, laterFacts: flag, patch: flag, ifAbsent: flag, orSkip: flag,
+  subtree: flag, partial: flag, touch: flag, laterFacts: flag, snippet: flag, patch: flag, ifAbsent: flag, orSkip: flag,
   oldest: flag, renew: flag, withVectors: flag, descending: flag, values: flag, counts: flag, labels: flag,
   tier: oneOf("short", "mid", "long"),
   order: oneOf("key", "version"),

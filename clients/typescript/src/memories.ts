@@ -164,7 +164,7 @@ export class Memories {
   async recall(query: string, options: RecallOptions = {}): Promise<Page<ScoredMemory>> {
     const request = {
       limit: 10, versions: true, context: prose(query, "query"), utc_offset_minutes: -new Date().getTimezoneOffset(),
-      ...fields(options, `${SEARCH} tags budgetTokens touch minScore laterFacts`, { tags: someTags }),
+      ...fields(options, `${SEARCH} tags budgetTokens touch minScore laterFacts snippet`, { tags: someTags }),
     };
     if (request.limit > RECALL_LIMIT_MAX) throw new TypeError(`limit must be at most ${RECALL_LIMIT_MAX}; use list()`);
     const page = extend(newPage<ScoredMemory>(), request, await this.#session.read("/api/v1/recall", request, options));

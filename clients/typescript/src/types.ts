@@ -131,6 +131,8 @@ export interface RecallOptions extends SearchOptions {
   minScore?: number;
   /** Shows a fact with the later ones that may have replaced it. */
   laterFacts?: boolean;
+  /** Adds each memory's best passage, which also replaces a text that does not fit `budgetTokens`. */
+  snippet?: boolean;
 }
 
 export interface ChatMessage {
@@ -175,6 +177,10 @@ export interface ScoredMemory extends Memory {
   supersededBy?: string;
   /** With `laterFacts`: the id of a later fact that may have replaced this one. */
   followedBy?: string;
+  /** With `snippet`: the passage that best matches the query, or all of a short text. */
+  snippet?: string;
+  /** Whether `content` is only the snippet, to fit `budgetTokens`. */
+  contentTruncated?: boolean;
 }
 
 export interface Remembered {

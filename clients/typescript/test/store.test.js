@@ -38,6 +38,13 @@ describe("a store", () => {
     await assert.rejects(db.history(id), NotFound);
   });
 
+  it("recalls the passage that answers", async () => {
+    await db.remember(`${"Something else. ".repeat(400)}Staging uses port 8443.`, { namespace: "passages" });
+    const [hit] = await db.recall("staging port", { namespace: "passages", snippet: true, budgetTokens: 500 });
+    assert.match(hit.snippet, /8443/);
+    assert.equal(hit.contentTruncated, true);
+  });
+
   it("remembers, counts and forgets by user", async () => {
     const namespace = "chat";
     const parts = [{ type: "text", text: "I live in Oslo" }];

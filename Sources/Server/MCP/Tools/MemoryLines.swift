@@ -40,7 +40,7 @@ struct MemoryLines {
     /// Returns the id and the date of a memory, and its namespace unless that is `project`.
     static func heading(_ memory: Memory, project: String?, _ call: ToolCall) -> String {
         let place = memory.namespace == project ? "" : " (\(memory.namespace))"
-        return "\(shortID(memory.id)) \(call.localDate(of: memory.statedAt))\(place)".escapedLine
+        return "\(shortID(memory.id)) \(call.localDate(of: ShownMemory.time(of: memory)))\(place)".escapedLine
     }
 
     private static func marks(of hit: RecallHit) -> String {

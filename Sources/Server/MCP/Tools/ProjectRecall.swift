@@ -51,7 +51,10 @@ struct ProjectRecall {
     /// Orders hits by date, after those with a word of the question and those of the project itself. None is weak.
     private static func latestFirst(_ hits: [RecallHit], in project: String) -> [RecallHit] {
         func key(_ hit: RecallHit) -> (Int, Int, String) {
-            (hit.memory.namespace == project ? 1 : 0, hit.parts.textRank == nil ? 0 : 1, hit.memory.statedAt)
+            (
+                hit.memory.namespace == project ? 1 : 0, hit.parts.textRank == nil ? 0 : 1,
+                ShownMemory.time(of: hit.memory)
+            )
         }
         var sorted = hits.sorted { key($0) > key($1) }
         for position in sorted.indices { sorted[position].parts.relevance = nil }

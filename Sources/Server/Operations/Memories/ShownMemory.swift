@@ -4,7 +4,8 @@ import JSON
 ///
 /// A derived title repeats the text, and keeps the first text after an update. The console follows the same rule.
 public struct ShownMemory {
-    /// The title for formats that have a column for it. An outdated derived title gives way to that of the current text.
+    /// The title for formats that have a column for it. An outdated derived title gives way to that of the current text,
+    /// and a note has its present title.
     public let title: String
     public let hasDerivedTitle: Bool
 
@@ -21,7 +22,19 @@ public struct ShownMemory {
         let current = DerivedTitle(of: content)
         let isCurrent = current.matches(stored)
         hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
-        title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : stored
+        let given = metadata[MetadataKey.minedTitle]?[stored]?.stringValue ?? stored
+        title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : given
+    }
+
+    /// Returns the time to show with a memory: the present date of its note, or else when its text was last stated.
+    public static func time(created: String, updated: String, metadata: JSONObject) -> String {
+        metadata[MetadataKey.minedDate]?.stringValue.flatMap(Timestamp.normalized)
+            ?? Memory.statedAt(created: created, updated: updated, metadata: metadata)
+    }
+
+    /// Like `time(created:updated:metadata:)`, for a stored memory.
+    public static func time(of memory: Memory) -> String {
+        time(created: memory.createdAt, updated: memory.updatedAt, metadata: memory.metadataObject)
     }
 
     /// Returns the content or a part of it, after the title if that says something else.

@@ -77,11 +77,16 @@ class Memory(Result):
     """Set by `recall` with `min_score`: how closely the memory is related to the query, from 0 to 1."""
     followed_by: str | None = None
     """Set by `recall` with `later_facts`: the id of a later fact that may have replaced this one."""
+    snippet: str | None = None
+    """Set by `recall` with `snippet`: the passage that best matches the query, or all of a short text."""
+    content_truncated: bool = False
+    """Whether `content` is only the snippet, to fit `budget_tokens`."""
 
     def __repr__(self) -> str:
         score = "" if self.score is None else f", score={self.score:.2f}"
         mark = "" if self.superseded_by is None else f", superseded_by={self.superseded_by!r}"
-        return f"Memory(id={self.id!r}, namespace={self.namespace!r}, content={self.content!r}{score}{mark})"
+        text = f"content={self.content!r}" if self.snippet is None else f"snippet={self.snippet!r}"
+        return f"Memory(id={self.id!r}, namespace={self.namespace!r}, {text}{score}{mark})"
 
 
 class _Related(list[Memory]):
@@ -156,6 +161,8 @@ def _memory(fields: Mapping[str, Any], version: int | None = None) -> Memory:
         relevance=fields.get("relevance"),
         followed_by=fields.get("followed_by"),
         superseded_by=fields.get("superseded_by"),
+        snippet=fields.get("snippet"),
+        content_truncated=fields.get("content_truncated", False),
     )
 
 
@@ -357,12 +364,14 @@ class Memories:
         touch: bool = True,
         min_score: float | None = None,
         later_facts: bool = False,
+        snippet: bool = False,
         partial: bool | None = None,
     ) -> Page[Memory]:
         """Returns the memories that best match a query, best first. `filter` tests their metadata.
 
         `min_score` omits memories with a lower `relevance`. 0.33 suits the default model.
         `later_facts` shows a short remembered fact with the later ones that may have replaced it.
+        `snippet` adds each memory's best passage, which also replaces a text that does not fit `budget_tokens`.
 
         In a fleet, shards that do not answer are left out and named in `missing_shards`: any with `partial=True`, none
         with False, and by default those that hold only the ancestors of `namespace`.
@@ -374,7 +383,7 @@ class Memories:
             context=query, namespace=namespace, subtree=subtree or None, filter=filter, tags=text_list(tags),
             since=time_text(since), until=time_text(until, is_end=True), limit=limit, budget_tokens=budget_tokens,
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None, min_score=min_score,
-            later_facts=later_facts or None, partial=partial, touch=touch, versions=True,
+            later_facts=later_facts or None, snippet=snippet or None, partial=partial, touch=touch, versions=True,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
         if min_score is not None and any("relevance" not in memory for memory in reply.body["memories"]):

@@ -36,7 +36,7 @@ async function ask(state, cursor, searched, rerank, signal) {
   const filter = author && writtenBy(author);
   const found = (count) => (count === pageRows ? `The best ${count}` : counted(count, 'result'));
   if (state.mode === 'recall') {
-    const fields = { ...filters, filter, context: text, rerank };
+    const fields = { ...filters, filter, context: text, rerank, snippet: true };
     const { memories, mode, reranked } = await recall(fields, signal);
     const by = (mode.startsWith('hybrid') ? 'words and meaning' : 'words') + (mode.endsWith('+rerank') ? ', reranked' : '');
     return { memories, summary: `${found(memories.length)} by ${by}`, isReranked: reranked !== undefined };
@@ -72,6 +72,13 @@ function excerpt(content, pattern) {
   const start = first > excerptCharacters / 2 ? content.indexOf(' ', first - 40) + 1 : 0;
   const from = (at) => shortened(markdown(content.slice(at, at + 3 * excerptCharacters)).textContent.trim(), excerptCharacters);
   return start && start <= first ? `… ${from(start)}` : from(0);
+}
+
+/** The part of a recalled memory that best matches the question. */
+function passage({ content, snippet }) {
+  const part = snippet.trim();
+  const text = markdown(part).textContent.trim();
+  return `${content.trim().startsWith(part) ? '' : '… '}${text}${content.trim().endsWith(part) ? '' : ' …'}`;
 }
 
 /**
@@ -113,7 +120,9 @@ function row(memory, mark, pattern, href, onclick) {
   const { title } = shown(memory);
   return h('li', {}, h('a.row', { href, onclick, 'data-id': memory.id },
     title && h('span.title', { dir: 'auto' }, marked(shortened(title, excerptCharacters), pattern)),
-    h('span.excerpt', { dir: 'auto' }, marked(excerpt(memory.content, pattern), pattern)),
+    memory.snippet
+      ? h('span.excerpt.passage', { dir: 'auto' }, marked(passage(memory), pattern))
+      : h('span.excerpt', { dir: 'auto' }, marked(excerpt(memory.content, pattern), pattern)),
     h('span.meta', {}, mark, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
       h('span', {}, memory.tier), expiry(memory.expires_at),
       memory.tags.slice(0, tagsShown).map((tag) => h('span.tag', { dir: 'auto' }, `#${shortened(tag, 30)}`)),
