@@ -4,6 +4,7 @@ import ClusterTools
 import JSON
 import Posix
 import StoreAccess
+import TextFormats
 
 /// `mneme erase`: removes the text of memories from the files of all nodes.
 struct EraseSubcommand: AsyncParsableCommand {
@@ -13,6 +14,7 @@ struct EraseSubcommand: AsyncParsableCommand {
         discussion: """
             mneme erase 3f2a91c0
             mneme erase 3f2a91c0 77b0e2d4 --yes --no-wait
+            mneme erase --namespace users/ann
             mneme erase --status
 
             The memory may be live, archived or deleted. Erasing needs admin in **, overrides policies and cannot be \
@@ -21,12 +23,16 @@ struct EraseSubcommand: AsyncParsableCommand {
 
     @Argument(help: ArgumentHelp("Ids of the memories, or unique prefixes.", valueName: "id"))
     var ids: [String] = []
+    @Option(name: .long, help: "Erase all memories, approval requests and records in this namespace and below it.")
+    var namespace: String?
     @Flag(name: .long, help: "Erase nothing; show the progress of recent erasures.")
     var status = false
     @OptionGroup var erasure: ErasureArguments
 
     func validate() throws {
-        guard ids.isEmpty == status else {
+        if namespace != nil {
+            guard ids.isEmpty, !status else { throw ValidationError("--namespace takes no id and no --status") }
+        } else if ids.isEmpty != status {
             throw ValidationError(status ? "--status takes no id" : "give the id of a memory to erase, or --status")
         }
     }
@@ -37,6 +43,7 @@ struct EraseSubcommand: AsyncParsableCommand {
             let reports = try await cluster.onAllShards { try await $0.erasures() }
             return await erasure.show(Array(reports.joined()), cluster, isStatus: true)
         }
+        if let namespace { return try await erase(WrittenText.trimmed(namespace), in: cluster) }
         for id in ids where erasure.asks {
             let memory = try await cluster.memory(id: id)?.memory
             Console.error(
@@ -54,141 +61,51 @@ struct EraseSubcommand: AsyncParsableCommand {
         try await erasure.follow(reports, cluster)
         if reports.count < ids.count { throw ExitCode(ExitStatus.failure) }
     }
-}
 
-/// The options of the commands that erase, with their confirmation and their report of progress.
-struct ErasureArguments: ParsableArguments {
-    /// A member that has not responded to the leader for this long is reported as down.
-    private static let silenceMilliseconds: UInt64 = 3_000
-
-    @Flag(name: [.short, .long], help: "Do not ask for confirmation.")
-    var yes = false
-    @Option(name: .long, help: "Seconds to wait for all nodes to finish.")
-    var wait = 600
-    @Flag(name: .long, help: "Return once the erasure has started.")
-    var noWait = false
-    @Option(name: .long, help: ClientArguments.agentHelp)
-    var agentId: String?
-    @OptionGroup var client: ClientArguments
-
-    var asks: Bool { !yes && SystemText.isTerminal(0) }
-    private var isWaiting: Bool { !noWait && wait > 0 }
-
-    func validate() throws {
-        guard (0...86_400).contains(wait) else {
-            throw ValidationError("--wait must be 0 to 86400 seconds (got \(wait))")
+    /// Each erasure but a shard's last announces another, so that the nodes rewrite their files once.
+    private func erase(_ namespace: String, in cluster: MemoryClient) async throws {
+        func erasable() async throws -> (ids: [String], moved: [String]) {
+            let lists = try await cluster.onEachShard(within: namespace) { try await $0.erasable(in: namespace) }
+            let moved = Set(lists.flatMap { $0.texts("moved") })
+            return (Set(lists.flatMap { $0.texts("ids") }).subtracting(moved).sorted(), moved.sorted())
         }
-    }
-
-    func connect() async throws -> MemoryClient {
-        try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-    }
-
-    func confirm(_ question: String) throws {
-        guard asks else { return }
-        Console.error("\(question) This cannot be undone. [y/N]")
-        guard let response = readLine()?.lowercased(), ["y", "yes"].contains(response) else {
-            throw ToolError("nothing was erased")
+        if !erasure.yes {
+            let count = try await erasable().ids.count
+            try erasure.ask("Erase \(count) memories and requests, and all records, in \(namespace) and below it?")
         }
-    }
-
-    /// Waits for erasures that have started and prints their state. It fails if they do not finish in time.
-    func follow(_ started: [ErasureReport], _ cluster: MemoryClient) async throws {
-        var reports = started
-        if isWaiting {
-            let start = ContinuousClock.now
-            for report in Self.newest(started) { try await waitUntilComplete(report, cluster, since: start) }
-            for index in reports.indices { reports[index] = try await cluster.progress(of: reports[index]) }
-        }
-        if !reports.isEmpty { await show(reports, cluster, isStatus: false) }
-        if isWaiting, !reports.allSatisfy(\.isComplete) { throw ExitCode(ExitStatus.failure) }
-    }
-
-    /// Returns the newest erasure of each shard, preferring an incomplete one. Nodes finish erasures in order.
-    private static func newest(_ reports: [ErasureReport]) -> [ErasureReport] {
-        Dictionary(grouping: reports) { $0.shard ?? "" }.sorted { $0.key < $1.key }
-            .compactMap { $0.value.max { $0.isComplete == $1.isComplete ? $0.number < $1.number : $0.isComplete } }
-    }
-
-    private func waitUntilComplete(
-        _ report: ErasureReport, _ cluster: MemoryClient, since start: ContinuousClock.Instant
-    ) async throws {
-        var newest = report
+        let (ids, moved) = try await erasable()
+        let labels = namespace.unicodeScalars.split(separator: "/").map(String.init)
+        var reports: [ErasureReport] = []
         let progress = ProgressLine()
-        defer { progress.finish() }
-        var noted: [String] = []
-        while !newest.isComplete, ContinuousClock.now < start + .seconds(wait) {
-            progress.show(
-                "erasing: \(newest.nodes.count(where: \.isDone)) of \(newest.nodes.count) nodes have finished")
-            // Most erasures finish before there is anything worth explaining.
-            if ContinuousClock.now > start + .seconds(3) {
-                let reasons = await reasons(newest, cluster)
-                for reason in reasons where !noted.contains(reason) { progress.note(reason) }
-                noted = reasons
+        do {
+            defer { progress.finish() }
+            for (number, id) in ids.enumerated() {
+                progress.show("erasing", done: number, of: ids.count, .rows)
+                // An earlier text in the archive has its own id, but is erased with its memory.
+                if let report = try await cluster.erase(id: id, body: ["wait_ms": 0, "more": true]) {
+                    reports.append(report)
+                }
             }
-            try await Task.sleep(for: .milliseconds(250))
-            newest = try await cluster.progress(of: newest)
-        }
-    }
-
-    /// Returns one line for each member, and each other shard, that has not finished.
-    private func reasons(_ report: ErasureReport, _ cluster: MemoryClient) async -> [String] {
-        // Without the leader's view, a member that is down is described by its own last report.
-        let members = try? await cluster.confined(to: report.shard).members(fromLeader: true)
-        let shards = report.document.texts("pending_shards").map {
-            "shard \($0) has not confirmed that it has no copies; `mneme fleet status` shows if it is down or in a move"
-                + (report.nodes.allSatisfy(\.isDone) ? ". If the erasure failed with an error, repeat it" : "")
-        }
-        let nodes: [String] = report.nodes.filter { !$0.isDone }.map { node in
-            guard let members, members.nodeID == members.leaderID, node.id != members.nodeID,
-                members.member(node.id)?.lastContactMilliseconds ?? .max >= Self.silenceMilliseconds
-            else { return node.detail }
-            return "node \(node.id) is down: start it, or remove it with `mneme cluster remove \(node.id)`"
-        }
-        return nodes + shards
-    }
-
-    func show(_ reports: [ErasureReport], _ cluster: MemoryClient, isStatus: Bool) async {
-        guard !client.json else {
-            let document: JSONValue = [
-                "erasures": .array(reports.map { $0.document.adding("shard", $0.shard.map(JSONValue.string)) })
-            ]
-            return print(document.text)
-        }
-        if reports.isEmpty { print("nothing has been erased") }
-        for report in reports {
-            let number = "\(report.number)" + (report.shard.map { " of shard \($0)" } ?? "")
-            print("\(report.isComplete ? "erased" : "erasing"): \(report.id) (erasure \(number), \(report.at))")
-            showReach(of: report, besides: reports.map(\.id))
-        }
-        for newest in Self.newest(reports) { await showRemainder(of: newest, cluster, isStatus: isStatus) }
-    }
-
-    private func showReach(of report: ErasureReport, besides erased: [String]) {
-        if let count = report.document["records"]?.integerValue {
-            let note = count == 0 ? ": nothing matched, so only the traces of deleted ones are removed" : ""
-            print("  \(count) live record\(count == 1 ? "" : "s")\(note)")
-        }
-        for space in report.document["similar_spaces"]?.arrayValue ?? [] {
-            print("  not erased: the space '\(space.text)', which has a similar name")
-        }
-        for id in report.derived where !erased.contains(id) {
-            print("  not erased: \(id), which was derived from it and may contain its text or metadata")
-        }
-        if let warning = report.document["warning"]?.stringValue { Console.error("warning: \(warning)") }
-    }
-
-    private func showRemainder(of newest: ErasureReport, _ cluster: MemoryClient, isStatus: Bool) async {
-        if !newest.isComplete {
-            if isStatus || isWaiting { for reason in await reasons(newest, cluster) { print("  \(reason)") } }
-            if !isStatus { print("The nodes continue on their own; `mneme erase --status` shows the progress.") }
-        }
-        for node in newest.nodes {
-            for path in node.setAside {
-                Console.error(
-                    "warning: \(path) on node \(node.id) may still contain the text. `mneme recover` set that "
-                        + "directory aside; delete it yourself")
+            // A program may have given the whole path as one label.
+            if labels.count > 1 {
+                var report = try await cluster.eraseRecords([
+                    "prefix": [.string(namespace)], "labels": true, "more": true,
+                ])
+                // The similar space is erased next.
+                report.document = report.document.adding("similar_spaces", [])
+                reports.append(report)
             }
+            reports += try await cluster.onEachShard(within: namespace) {
+                try await $0.eraseRecords(["prefix": .strings(labels), "labels": true])
+            }
+        } catch {
+            Console.error("note: the erasure of \(namespace) is incomplete; run this command again")
+            throw error
         }
+        for id in moved { Console.error("warning: not erased: \(id), which was moved out of \(namespace)") }
+        let records = reports.map { $0.document.integer("records") }.reduce(0, +)
+        let subject = "\(namespace) (\(ids.count) memories and requests, \(records) live records)"
+        try await erasure.follow(reports, cluster, as: subject)
+        if ids.isEmpty, records == 0 { Console.error("warning: nothing was found in \(namespace); check its spelling") }
     }
 }

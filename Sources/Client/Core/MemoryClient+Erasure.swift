@@ -38,7 +38,10 @@ extension MemoryClient {
     /// - Parameter waitMilliseconds: How long the server waits for all members to finish before it responds.
     /// - Returns: Nil if the store knows nothing of the id.
     public func erase(id: String, waitMilliseconds: Int64 = 2_000) async throws(ClientError) -> ErasureReport? {
-        let body: JSONValue = ["wait_ms": .integer(waitMilliseconds)]
+        try await erase(id: id, body: ["wait_ms": .integer(waitMilliseconds)])
+    }
+
+    package func erase(id: String, body: JSONValue) async throws(ClientError) -> ErasureReport? {
         let result = try await send(
             ClientRequest(
                 method: "POST", target: "/api/v2/memories/\(QueryString.percentEncoded(id))/erase",
@@ -46,6 +49,16 @@ extension MemoryClient {
         // A release without this route also responds with 404, but with an empty body.
         if result.response.status == 404, !result.response.bodyBytes.isEmpty { return nil }
         return try erasureReport(.object(try object(result)), in: result)
+    }
+
+    /// Returns the `ids` that can be erased in a namespace and below it, and those that have `moved` out of it.
+    package func erasable(in namespace: String) async throws(ClientError) -> JSONValue {
+        let target = "/api/v2/erasable?namespace=" + QueryString.percentEncoded(namespace)
+        let result = try await send(ClientRequest(method: "GET", target: target))
+        guard result.response.status != 404 else {
+            throw .invalidRequest("the node is too old to erase a namespace; upgrade all nodes")
+        }
+        return .object(try object(result))
     }
 
     /// Starts the erasure of the records that `space` or `prefix`, and optionally `key`, select.

@@ -9,7 +9,8 @@ enum ErasureRoutes {
         Route(
             "POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency, id: "eraseMemory",
             tag: .lifecycle, summary: "Remove a memory's text from the files of all nodes",
-            body: ["wait_ms?": Shapes.wait], responses: [200: Shapes.erasure, 202: Shapes.erasure],
+            body: ["wait_ms?": Shapes.wait, "more?": Shapes.more],
+            responses: [200: Shapes.erasure, 202: Shapes.erasure],
             traits: [.optionalBody]),
         Route(
             "POST", "/api/v2/erase", .admin, eraseRecords, optionHeaders: .idempotency, id: "eraseRecords",
@@ -18,7 +19,12 @@ enum ErasureRoutes {
                 "space?": .texts, "prefix?": .texts.described("Instead of space: this space and all below it."),
                 "key?": .text.described("Only the records with this key."), "wait_ms?": Shapes.wait,
                 "labels?": .flag.described("Also erase the last label of prefix, and those below it."),
+                "more?": Shapes.more,
             ], responses: [200: Shapes.erasure, 202: Shapes.erasure]),
+        Route(
+            "GET", "/api/v2/erasable", .admin, listErasable, id: "listErasable", tag: .lifecycle,
+            summary: "List the ids that can be erased in a namespace and below it", query: ["namespace": .text],
+            responses: [200: ["ids": .texts, "moved": .texts.described("The memories that are now elsewhere.")]]),
         Route(
             "GET", "/api/v2/erasures", .admin, list, id: "listErasures", tag: .lifecycle,
             summary: "List the most recent erasures with their progress",
@@ -32,8 +38,10 @@ enum ErasureRoutes {
     static let waitMillisecondsMax = 30_000
 
     private static func erase(_ call: RouteCall) async throws -> APIResponse {
-        let wait = try Self.wait(call.strictFields(body: ["wait_ms"]).optionalUnsigned("wait_ms"))
-        let found = try await call.operations.erase(id: call.parameter, waitMilliseconds: wait, call.caller)
+        let fields = try call.strictFields(body: ["wait_ms", "more"])
+        let found = try await call.operations.erase(
+            id: call.parameter, waitMilliseconds: wait(fields.optionalUnsigned("wait_ms")),
+            hasMore: fields.optionalBool("more") ?? false, call.caller)
         return found.response(found.value.isComplete ? 200 : 202, document(found.value))
     }
 
@@ -43,7 +51,7 @@ enum ErasureRoutes {
         }
         let fields = try RecordRoutes.fields(call)
         try fields.refuseNull("key")
-        try fields.allow(["space", "prefix", "key", "labels", "wait_ms"])
+        try fields.allow(["space", "prefix", "key", "labels", "wait_ms", "more"])
         var selection = try fields.selection()
         let labels = try fields.flag("labels") ?? false
         if labels, try fields.text("key") != nil || !selection.isPrefix {
@@ -58,7 +66,7 @@ enum ErasureRoutes {
         }
         let found = try await call.operations.erase(
             selection, key: fields.text("key"), includingLabels: labels,
-            waitMilliseconds: wait(fields.count("wait_ms")), call.caller)
+            waitMilliseconds: wait(fields.count("wait_ms")), hasMore: fields.flag("more") ?? false, call.caller)
         return found.response(found.value.isComplete ? 200 : 202, document(found.value))
     }
 
@@ -67,6 +75,12 @@ enum ErasureRoutes {
             throw .badRequest("wait_ms must be at most \(waitMillisecondsMax), so nothing was erased")
         }
         return milliseconds ?? waitMillisecondsDefault
+    }
+
+    private static func listErasable(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["namespace"])
+        let found = try await call.operations.erasableIDs(in: call.query.text("namespace") ?? "", call.caller)
+        return found.response(200, ["ids": .strings(found.value.ids), "moved": .strings(found.value.moved)])
     }
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
@@ -126,6 +140,9 @@ private enum Shapes {
         "records?": .count.described("From eraseRecords: the number of live records that were selected."),
         "similar_spaces?": Shape.list(.texts).described("Up to 10 spaces with a similar name, not erased."),
     ]).named("Erasure")
+
+    static let more = Shape.flag.described(
+        "Another erasure follows, so the members wait before they rewrite their files.")
 
     static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(
         "How long to wait for all members to finish; \(ErasureRoutes.waitMillisecondsDefault) by default.")

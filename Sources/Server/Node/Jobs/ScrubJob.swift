@@ -16,6 +16,8 @@ final class ScrubJob: Sendable {
     private static let setAsideInterval = Duration.seconds(10)
     private static let shrinkInterval = Duration.seconds(10)
     private static let shrinkRetryInterval = Duration.seconds(600)
+    /// How long to wait for an erasure that was announced. Its caller may have been interrupted.
+    private static let seriesPauseMax = Duration.seconds(15)
     /// A scrub rewrites the whole database, however small the subtree that has moved. A scrub that only moves have asked
     /// for therefore waits this many times as long as the last one took, up to a limit, and covers all moves since.
     private static let (moveDelayFactor, moveDelayMax) = (19, Duration.seconds(300))
@@ -45,6 +47,7 @@ final class ScrubJob: Sendable {
             var shrinkDue = ContinuousClock.now + Self.shrinkInterval
             let listener = service.context.activity.makeListener()
             var isClean = false
+            var latest = (erasure: UInt64(0), seenAt: ContinuousClock.now)
             while await listener.wait(atLeast: Self.pause, atMost: isClean ? min(shrinkDue, setAsideDue) - .now : .zero)
             {
                 if ContinuousClock.now >= shrinkDue {
@@ -52,10 +55,12 @@ final class ScrubJob: Sendable {
                     shrinkDue = .now + (isCompact ? Self.shrinkInterval : Self.shrinkRetryInterval)
                 }
                 isClean = false
-                guard let (erasure, report, isRequested) = replicatedState() else { continue }
+                guard let (erasure, report, isRequested, expectsMore) = replicatedState() else { continue }
+                if erasure != latest.erasure { latest = (erasure, .now) }
                 isClean = erasure == 0 || (report.finished >= erasure && !store.needsRewrite(for: erasure))
                 if !isClean {
                     let start = ContinuousClock.now
+                    if expectsMore, start < latest.seenAt + Self.seriesPauseMax { continue }
                     guard isRequested || report.finished >= erasure || start >= moveScrubDue else { continue }
                     await scrub(erasure, after: report)
                     moveScrubDue = .now + min(start.duration(to: .now) * Self.moveDelayFactor, Self.moveDelayMax)
@@ -71,7 +76,7 @@ final class ScrubJob: Sendable {
 
     /// Returns the latest erasure and this node's report, or nil if they cannot be read at the moment.
     /// `isRequested` says whether a caller waits for an erasure that this node has not finished.
-    private func replicatedState() -> (erasure: UInt64, report: ScrubReport, isRequested: Bool)? {
+    private func replicatedState() -> (erasure: UInt64, report: ScrubReport, isRequested: Bool, expectsMore: Bool)? {
         guard service.featureLevel() >= FeatureLevel.history else { return nil }
         do {
             // Erasures and scrub reports are committed to SQLite at once, so this read sees them without forcing a
@@ -79,7 +84,8 @@ final class ScrubJob: Sendable {
             return try store.readCommittedIfIdle { (reader) throws(StoreError) in
                 let report = try reader.scrubReport(of: service.context.nodeID)
                 let isRequested = try reader.hasRequestedErasure(after: report.finished)
-                return (try reader.erasures(limit: 1).first?.index ?? 0, report, isRequested)
+                let latest = try reader.erasures(limit: 1).first?.index ?? 0
+                return (latest, report, isRequested, try reader.expectsMoreErasures())
             }
         } catch {
             logger.debug("cannot check for erasures: \(error)")

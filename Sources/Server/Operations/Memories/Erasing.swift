@@ -39,8 +39,9 @@ extension MemoryOperations {
     /// - Parameters:
     ///   - id: An id, or a unique prefix of a UUID.
     ///   - waitMilliseconds: How long to wait for all members to finish.
+    ///   - hasMore: Whether another erasure follows, for which the members wait before they rewrite their files.
     public func erase(
-        id: String, waitMilliseconds: Int, _ caller: Caller
+        id: String, waitMilliseconds: Int, hasMore: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         let epoch = service.fleet()?.epoch
         let target = try await target(id, in: .erasable, taking: waitMilliseconds / 1_000, caller) {
@@ -55,7 +56,9 @@ extension MemoryOperations {
         let part = try await minedPart(command.id, caller)
         if let part { await addToCaptureLedger(part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)
+        if hasMore { await announce(moreErasures: true, caller) }
         let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
+        if !hasMore { await announce(moreErasures: false, caller) }
         if service.fleet()?.epoch != epoch, case .counted = committed.outcome {
             try await eraseAfterMove(command.id, caller)
         }
@@ -79,7 +82,8 @@ extension MemoryOperations {
     /// Erases the records that the selection has now or had earlier, in as many commands as that takes.
     /// - Parameter key: The only key of the selection, if it has one. The parts of its split values are erased too.
     public func erase(
-        _ selection: RecordSelection, key: String? = nil, includingLabels: Bool, waitMilliseconds: Int, _ caller: Caller
+        _ selection: RecordSelection, key: String? = nil, includingLabels: Bool, waitMilliseconds: Int,
+        hasMore: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         try caller.authorize(.admin)
         if selection.isPrefix {
@@ -97,12 +101,14 @@ extension MemoryOperations {
         }
         var command = EraseRecordsCommand(selection)
         command.includesLabels = includingLabels
+        if hasMore { await announce(moreErasures: true, caller) }
         var committed = try await submitAllSteps(of: command, caller)
         if let key, case .counted = committed.outcome {
             let split = SplitValues(of: key, digest: hexadecimal(SHA256Digest.of(Array(key.utf8))), in: selection)
             // An erasure is complete only after all earlier ones, so the last one is reported.
             committed = try await eraseParts(of: split, at: now.nanoseconds, caller.detached) ?? committed
         }
+        if !hasMore { await announce(moreErasures: false, caller) }
         try requireUndivided([selection], caller)
         let found = try await waitForErasure(
             of: EraseRecordsCommand.erasureID, committed, milliseconds: waitMilliseconds, caller)
@@ -190,7 +196,7 @@ extension MemoryOperations {
         return found.with(try await addingPendingShards(to: found.value, seeksMissedCopies: true, caller))
     }
 
-    private func authorizeErasure(_ caller: Caller) async throws(OperationError) {
+    func authorizeErasure(_ caller: Caller) async throws(OperationError) {
         try await authorizeAdmin(caller)
         guard caller.asAgent == nil else {
             throw .invalid("erasure ignores the visibility of memories, so it cannot be combined with as_agent")

@@ -8,6 +8,8 @@ public struct ReportScrubCommand: CommandDefinition {
     static let nodesMax: Int64 = 256
     /// No member has this id. Its report names the scrub that an erasure on another shard waits for.
     public static var waitingShard: UInt64 { 0 }
+    /// No member has this id either. Its report has `finished` 1 while a caller has announced more erasures.
+    public static var erasureSeries: UInt64 { .max }
 
     public var node: UInt64
     public var report: ScrubReport

@@ -25,6 +25,53 @@ extension StoreReader {
         ) { _ in true } ?? false
     }
 
+    /// Whether the caller of the latest erasure has announced more.
+    public func expectsMoreErasures() throws(StoreError) -> Bool {
+        try scrubReport(of: ReportScrubCommand.erasureSeries).finished > 0
+    }
+
+    /// Returns the ids of the live, archived and removed memories and of the approval requests in a subtree.
+    /// - Returns: Also the memories that were there and are now elsewhere. Nil if there are more than `limit` in all.
+    public func erasableIDs(in root: String, limit: Int) throws(StoreError) -> (ids: [String], moved: [String])? {
+        func kinds(_ kinds: ChangeKind...) -> String { kinds.map { "\($0.rawValue)" }.joined(separator: ", ") }
+        let inside = "(namespace = ?1 OR namespace >= ?1 || '/' AND namespace < ?1 || '0')"
+        let sql = """
+            SELECT id, max(is_here) FROM (
+                SELECT id, 1 AS is_here FROM memories WHERE \(inside)
+                UNION ALL SELECT id, 1 FROM archive WHERE \(inside)
+                UNION ALL SELECT id, 1 FROM pending WHERE \(inside)
+                UNION ALL SELECT id, kind <> \(kinds(.stored)) FROM changes
+                    WHERE \(inside) AND kind IN (\(kinds(.stored, .deleted, .expired, .purged)))
+            ) GROUP BY id LIMIT ?2
+            """
+        let placeSQL = """
+            SELECT namespace FROM memories WHERE \(ApplyStatements.exactID)
+            UNION ALL SELECT namespace FROM archive WHERE id = ?1
+            UNION ALL SELECT namespace FROM (
+                SELECT kind, namespace FROM changes WHERE id = ?1 AND kind IN (\(kinds(.deleted, .expired, .erased)))
+                ORDER BY number DESC LIMIT 1
+            ) WHERE kind <> \(kinds(.erased)) AND namespace IS NOT NULL
+            """
+        var candidates: [(id: String, isHere: Bool)] = []
+        for spelling in ComposedText.variants(of: root) {
+            candidates += try database.rows(sql, [.text(spelling), .count(limit + 1)]) {
+                ($0.text(0), $0.int64(1) == 1)
+            }
+        }
+        guard candidates.count <= limit else { return nil }
+        let prefix = ComposedText.of(root + "/")
+        var found = (ids: [String](), moved: [String]())
+        for (id, isHere) in candidates {
+            let place = try database.row(placeSQL, [.text(id)]) { $0.text(0) }
+            if let place, !ComposedText.of(place + "/").utf8.starts(with: prefix.utf8) {
+                found.moved.append(id)
+            } else if isHere {
+                found.ids.append(id)
+            }
+        }
+        return found
+    }
+
     /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
     public func erasedOrRequestIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
         guard database.has(.history) else { return [] }

@@ -1,0 +1,45 @@
+import Testing
+
+/// `mneme erase --namespace`.
+struct NamespaceErasureTests {
+    @Test func `everything in the subtree leaves the files in one rewrite, and nothing else`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            for state in live archived deleted corrected; do mneme remember -n users/ann/chat "quokka $state"; done
+            mneme forget $(holder archived)
+            mneme delete $(holder deleted)
+            mneme correct $(holder corrected) 'quokka new'
+            seq -f '{"content":"quokka %g"}' 100 | mneme import - -n users/ann
+            mneme records put users/ann/chat key '"quokka"'
+            mneme records put '["users/ann"]' key '"quokka"'
+            mneme remember -n users/anna neighbour
+            mneme remember -n users/ann moved
+            mneme update $(holder moved) -n team
+            curl -fsS $MNEME_ENDPOINTS/api/v1/namespaces -H 'content-type: application/json' -H 'X-Agent-Id: admin' \
+              -d '{"namespace":"users/ann","governance":{"write":"approve"}}'
+            says queued mneme remember -n users/ann 'quokka waiting'
+            fails 'needs --yes' mneme erase --namespace users/ann < /dev/null
+            fails pattern mneme erase --namespace 'users/*' --yes
+            grep -rq quokka ~/n1
+            generation() { tr -dc 0-9 < ~/n1/store/CURRENT; }
+            before=$(generation)
+            echo y | says '^erased: users/ann (107 memories and requests, 2 live' mneme erase --namespace users/ann
+            [ "$(grep -E 'not erased|warning' said | grep -Eo '[0-9a-f-]{36}|space')" = $(holder moved) ]
+            lacks uokka ~/n1
+            [ $((10#$(generation) - 10#$before)) = 1 ]
+            mneme list --json | jq -e '[.memories[].content] | sort == ["moved", "neighbour"]'
+            """#)
+    }
+
+    @Test func `the files are rewritten although an announced erasure never comes`() async throws {
+        // Tier: push
+        try await HookMemoryTests().shell(
+            #"""
+            mneme remember quokka
+            curl -fsS $MNEME_ENDPOINTS/api/v2/memories/$(holder quokka)/erase -H 'content-type: application/json' \
+              -d '{"more":true}' | jq -e '.nodes[0].state == "not started"'
+            until says ^erased mneme erase --status; do sleep 1; done
+            lacks uokka ~/n1
+            """#)
+    }
+}
