@@ -1,12 +1,20 @@
 import ClusterTools
 import Foundation
+import JSON
 import Posix
 import TextFormats
 
-/// Opens a file for import, detecting whether it is a database or a JSON export, and its text encoding.
+/// A file that is open for import. Its content decides its kind and its text encoding.
 ///
 /// The file belongs to the user, so it is never changed and no other files are left next to it.
-enum ImportFile {
+package enum ImportFile {
+    /// A database or a JSON export.
+    case tables(any ImportSource)
+    /// JSON Lines. `progress` returns the bytes that were read, and the file's size, which is 0 for a pipe.
+    case lines(RecordReader, progress: () -> (done: Int, total: Int))
+
+    /// The beginning that decides the kind. It holds the largest valid row.
+    private static let headBytes = 1 << 20
     private static let databaseMagic = Array("SQLite format 3\0".utf8)
 
     /// The magic bytes of gzip, zip, xz, zstd and bzip2.
@@ -15,7 +23,7 @@ enum ImportFile {
     ]
 
     /// - Parameter given: `-` reads standard input.
-    static func open(_ given: String) throws(ToolError) -> any ImportSource {
+    package static func open(_ given: String) throws(ToolError) -> ImportFile {
         let path = given == "-" ? "standard input" : given
         guard let file = given == "-" ? FileHandle.standardInput : FileHandle(forReadingAtPath: path) else {
             throw ToolError("cannot read \(path): \(String(cString: strerror(errno)))")
@@ -23,14 +31,15 @@ enum ImportFile {
         let bytes: [UInt8]
         let spool = RecordSpool()
         do {
-            let head = try file.read(upToCount: 512) ?? Data()
+            let head = try file.read(upToCount: headBytes) ?? Data()
             if head.dropFirst(257).starts(with: "ustar\0".utf8) { throw backupError(path, given) }
             if Array(head.prefix(databaseMagic.count)) == databaseMagic {
                 guard given != "-" else {
                     throw ToolError("a database cannot be read from standard input: give the path of its file")
                 }
-                return try DatabaseImportSource(path: path, header: Array(head))
+                return .tables(try DatabaseImportSource(path: path, header: Array(head)))
             }
+            if beginsWithLines(Array(head)) { return try lines(of: file, after: Array(head), path: path) }
             bytes = try read(file, after: Array(head), path: path, spooling: spool)
         } catch let error as ToolError {
             throw error
@@ -56,7 +65,44 @@ enum ImportFile {
         }
         var source = try JSONImportSource(text, path: path)
         if spool.count > 0 { source.spool = spool }
-        return source
+        return .tables(source)
+    }
+
+    /// Whether a file has rows, and cannot be a valid export. That is one JSON value, and has the key `memories`.
+    static func beginsWithLines(_ head: [UInt8]) -> Bool {
+        guard !compressionMagics.contains(where: head.starts) else { return false }
+        // Decoding repairs a character that the end of `head` has cut.
+        let text = Array(String(decoding: WrittenText.utf8(head), as: UTF8.self).utf8)
+        do {
+            let value = try JSONValue.parse(text)
+            return value["memories"] == nil && value["content"] != nil
+        } catch {
+            if error.kind == .unexpectedEnd || text.contains(0) { return false }
+            let first = text.first { $0 > 0x20 }
+            if first == UInt8(ascii: "[") || text.contains(#""memories""#.utf8) && !isRow(firstLineOf: text) {
+                return false
+            }
+            return first == UInt8(ascii: "{") || text.contains("\n{".utf8)
+        }
+    }
+
+    private static func isRow(firstLineOf text: [UInt8]) -> Bool {
+        let line = text.drop { $0 <= 0x20 }.prefix { $0 != 0x0A }
+        do { return try JSONValue.parse(Array(line))["memories"] == nil } catch { return false }
+    }
+
+    private static func lines(of file: FileHandle, after head: [UInt8], path: String) throws(ToolError) -> ImportFile {
+        var unread = Optional(head)
+        let stream = ByteStream { () throws(ToolError) in
+            do { return try unread.take() ?? file.read(upToCount: ByteStream.chunkBytes).map(Array.init) } catch {
+                throw ToolError("cannot read \(path): \(error)")
+            }
+        }
+        var status = stat()
+        let size = fstat(file.fileDescriptor, &status) == 0 ? Int(status.st_size) : 0
+        return .lines(try RecordReader(stream, path: path, isLines: true)) {
+            (Int(lseek(file.fileDescriptor, 0, SEEK_CUR)), size)
+        }
     }
 
     /// Reads the whole file. The records of a JSON object in UTF-8 go to the spool instead of the result.

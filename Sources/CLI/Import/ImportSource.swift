@@ -47,7 +47,8 @@ struct JSONImportSource: ImportSource {
         do {
             value = try JSONValue.parse(bytes)
         } catch {
-            throw ToolError("\(path) is neither a database nor a JSON export: \(error)")
+            throw ToolError(
+                "\(path) is neither a database nor a JSON export: \(error). Convert other formats to JSON Lines")
         }
         try self.init(value, path: path)
     }
@@ -55,7 +56,7 @@ struct JSONImportSource: ImportSource {
     init(_ value: JSONValue, path: String) throws(ToolError) {
         // Also accept a bare array of memories, as left by a user who trimmed an export.
         guard let memories = value["memories"]?.arrayValue ?? value.arrayValue else {
-            throw ToolError("\(path) is not an export: it has no `memories` array")
+            throw ToolError("\(path) is not an export: it has no `memories` array. A row of JSON Lines needs `content`")
         }
         if memories.first?["mapping"] != nil || memories.first?["chat_messages"] != nil {
             throw ToolError("\(path) holds conversations, not memories: import it with `mneme mine`")

@@ -23,10 +23,14 @@ public struct Importer: Sendable {
         public var warnings: [String] = []
         /// Rows sent, by table.
         public var sent: [(table: String, rows: Int)] = []
+        /// The first errors, of `errorCount` in all.
         public var errors: [String] = []
+        public var errorCount = 0
         public var leftOut: [String] = []
         /// The number of memories that were merged into an existing memory with a different id.
         public var merged = 0
+
+        package init(leftOut: [String] = []) { self.leftOut = leftOut }
     }
     /// The number of imported memories or records with each outcome.
     public struct Counts: Hashable, Sendable {
@@ -40,10 +44,17 @@ public struct Importer: Sendable {
             self.unchanged = unchanged
             self.skipped = skipped
         }
+
+        package mutating func add(_ other: Counts) {
+            created += other.created
+            replaced += other.replaced
+            unchanged += other.unchanged
+            skipped += other.skipped
+        }
     }
     /// The most rows that a node accepts in one batch. Large batches are cheaper: each is one transaction, and a small
     /// one rewrites a page of every index for nearly every row.
-    private static let rowsMax = 1_000
+    package static let rowsMax = 1_000
     private static let bytesMax = 1 << 20
     /// The number of retries after a 429. It is limited because a full disk also causes a 429, and waiting does not
     /// help then.
@@ -69,7 +80,10 @@ public struct Importer: Sendable {
     public func run(
         path: String, progress: (String, Int, Int) -> Void
     ) async throws(ToolError) -> Report {
-        try await run(try ImportFile.open(path), cleansRows: true, progress: progress)
+        guard case .tables(let source) = try ImportFile.open(path) else {
+            throw ToolError("\(path) is neither a database nor a JSON export; `mneme import` takes JSON Lines")
+        }
+        return try await run(source, cleansRows: true, progress: progress)
     }
 
     /// Imports an export that is already parsed. Its rows are not cleaned, because the caller has chosen their names.
@@ -77,7 +91,7 @@ public struct Importer: Sendable {
         try await run(try JSONImportSource(export, path: "the export"), cleansRows: false) { _, _, _ in }
     }
 
-    private func run(
+    package func run(
         _ source: any ImportSource, cleansRows: Bool, progress: (String, Int, Int) -> Void
     ) async throws(ToolError) -> Report {
         var source = source
@@ -213,8 +227,12 @@ public struct Importer: Sendable {
 }
 
 extension Importer.Report {
-    mutating func add(error: String) { if errors.count < Importer.linesMax { errors.append(error) } }
-    fileprivate mutating func add(note: String) { if notes.count < Importer.linesMax { notes.append(note) } }
+    package mutating func add(error: String) {
+        errorCount += 1
+        if errors.count < Importer.linesMax { errors.append(error) }
+    }
+
+    package mutating func add(note: String) { if notes.count < Importer.linesMax { notes.append(note) } }
 
     /// Adds the counts and notes of one response.
     fileprivate mutating func add(_ result: JSONValue) {
@@ -225,11 +243,11 @@ extension Importer.Report {
     }
 
     private static func sum(_ earlier: Importer.Counts?, _ result: JSONValue) -> Importer.Counts {
-        var sum = earlier ?? Importer.Counts()
-        sum.created += result["created"]?.integerValue ?? 0
-        sum.replaced += result["replaced"]?.integerValue ?? 0
-        sum.unchanged += result["unchanged"]?.integerValue ?? 0
-        sum.skipped += result["skipped"]?.integerValue ?? 0
+        func count(_ key: String) -> Int { result[key]?.integerValue ?? 0 }
+        var sum = Importer.Counts(
+            created: count("created"), replaced: count("replaced"), unchanged: count("unchanged"),
+            skipped: count("skipped"))
+        if let earlier { sum.add(earlier) }
         return sum
     }
 }

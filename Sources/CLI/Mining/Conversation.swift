@@ -96,6 +96,7 @@ struct Conversation {
     var id = ""
     var name = ""
     var createdAt: Instant?
+    var note: Note?
     /// The time of the last change according to the export, which tells an older copy from a newer one.
     var updatedAt: Instant?
     /// Whether it has fewer messages than `--min-messages`.

@@ -16,6 +16,11 @@ package struct MineSummary {
     package var edited = 0
     package var undated = 0
     package var refused = 0
+    package var pruned = 0
+    /// The paths of the stored notes whose files are gone or empty.
+    var gone: [String] = []
+    /// Whether those notes are archived, or would be if this were no dry run.
+    var isPruned = false
     /// The archived parts that have `ClientText`.
     var replaced = 0
     /// The memories of a dry run.
@@ -47,11 +52,11 @@ package struct MineSummary {
             "total_conversations": .count(conversations), "too_short": .count(skipped[.tooShort, default: 0]),
             "total_messages": .count(messagesRead), "messages_kept": .count(messagesKept), "messages_left_out": leftOut,
             "errors": .count(errors), "expires_at": .nullable(firstExpiry), "other_files": .strings(otherFiles),
-            "credentials_left_out": .count(credentials),
+            "credentials_left_out": .count(credentials), "gone": .strings(gone),
         ]
     }
 
-    package func details(messagesMin: Int) -> [String] {
+    package func details(messagesMin: Int, isDryRun: Bool = false) -> [String] {
         var lines = ["Messages: \(messagesRead) read, \(messagesKept) kept, \(messagesRead - messagesKept) left out"]
         for reason in Omission.allCases where omitted[reason, default: 0] > 0 {
             lines.append("  \(omitted[reason, default: 0]) \(explanation(of: reason, messagesMin: messagesMin))")
@@ -60,6 +65,12 @@ package struct MineSummary {
         if archived > 0 { lines.append("Archived parts that their conversations no longer have: \(archived)") }
         if replaced > 0 {
             lines.append("Of those, with the client's own text: \(replaced). `mneme doctor` says how to erase them.")
+        }
+        if !gone.isEmpty {
+            let advice = errors > 0 ? "nothing is pruned after an error" : "--prune archives them"
+            let outcome = isDryRun ? "they would be archived" : "memories archived: \(pruned)"
+            lines.append("Notes whose files are gone or empty: \(gone.count) (\(isPruned ? outcome : advice))")
+            lines += gone.map { "  " + $0 }
         }
         if edited > 0 { lines.append("Memories that were edited after their import, and keep their text: \(edited)") }
         if undated > 0 { lines.append("Memories that are dated today, for lack of a readable date: \(undated)") }

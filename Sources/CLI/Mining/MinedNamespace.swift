@@ -27,6 +27,11 @@ final class MinedNamespace {
         /// See `ClientText`.
         let mayHaveClientText: Bool
         let showsRequests: Bool
+        /// The metadata that has the present title and date of a note.
+        let noteFields: JSONValue
+
+        /// The title that `mine` gave it, which a user may have changed since.
+        var minedTitle: String { noteFields["mined_title"]?.objectValue?.members.first?.key ?? title }
 
         init(_ memory: JSONValue) {
             let (metadata, current) = (memory["metadata"] ?? .null, memory.string("content").fingerprint)
@@ -43,6 +48,7 @@ final class MinedNamespace {
             bytes = memory.string("content").utf8.count
             mayHaveClientText = ClientText.mayHaveClientText(memory)
             showsRequests = ClientText.showsRequests(memory)
+            noteFields = metadata.keeping("mined_title", "mined_date")
         }
     }
 
@@ -57,8 +63,19 @@ final class MinedNamespace {
     /// The keys of stored conversations that can be matched only by their text: notes whose file has moved, and
     /// memories without a conversation id. They are indexed by the source and the fingerprint of their first part.
     private var unclaimed: [String: [String]] = [:]
+    private let noteIDs: NoteIDs
 
-    init(_ name: String) { self.name = name }
+    init(_ name: String, _ noteIDs: NoteIDs = NoteIDs()) {
+        self.name = name
+        self.noteIDs = noteIDs
+    }
+
+    /// The stored notes of which this run has read no text.
+    var unseenNotes: [(id: String, parts: [Stored])] {
+        let prefix = Self.key(MineFormat.markdown.source, "")
+        return conversations.filter { $0.key.hasPrefix(prefix) && seen[$0.key] == nil }
+            .map { (String($0.key.dropFirst(prefix.count)), $0.value) }
+    }
 
     static func key(_ source: String, _ id: String) -> String { source + " " + id }
 
@@ -112,9 +129,15 @@ final class MinedNamespace {
         titles.insert(memory.string("title"))
         guard let source = memory["metadata"]?["mined_from"]?.stringValue else { return }
         let stored = Stored(memory)
-        let key = Self.key(source, stored.origin ?? stored.id)
+        var id = stored.origin ?? stored.id
+        var isUnclaimed = stored.origin == nil
+        if source == MineFormat.markdown.source {
+            id = noteIDs.currentID(of: id, checkout: memory["metadata"]?["mined_checkout"]?.stringValue)
+            isUnclaimed = noteIDs.location(of: id).map(Files.exists) == false
+        }
+        let key = Self.key(source, id)
         conversations[key, default: []].append(stored)
-        if stored.part == 1, stored.origin.map({ source == MineFormat.markdown.source && !Files.exists($0) }) ?? true {
+        if stored.part == 1, isUnclaimed {
             unclaimed[Self.key(source, stored.fingerprint), default: []].append(key)
         }
     }

@@ -79,7 +79,7 @@ extension Miner {
         guard refusedIDs.count == refusedCount else { return current }
         for part in replaced { namespace.ledger?.set([], of: part.id, in: id) }
         try await flush()
-        for part in replaced { try await archive(part, because: ClientText.archiveReason) }
+        for part in replaced { summary.archived += try await archive(part, because: ClientText.archiveReason) }
         summary.replaced += replaced.count
         return current
     }

@@ -11,6 +11,8 @@ extension Miner {
         package var namespace: String?
         package var messagesMin = 1
         package var redacts = false
+        /// Whether notes whose files are gone or empty are archived.
+        package var prunes = false
         package var isDryRun = false
         /// Whether a hook started this run, and not the user.
         package var isCapture = false

@@ -35,6 +35,11 @@ package final class Miner {
     var inheritedFields = JSONObject()
     /// The sessions of which a run that only cleans has read every subagent or continuation.
     var cleanedSessions = Set<String>()
+    let noteIDs = NoteIDs()
+    /// The ids of the notes that this run has found empty.
+    private(set) var emptyNotes = Set<String>()
+    /// The namespace to which this run has added notes.
+    private var notes: MinedNamespace?
     /// The keys of the pieces that a capture sends, by the id of their memory.
     private var sentKeys: [String: [String]] = [:]
 
@@ -54,6 +59,13 @@ package final class Miner {
         defer { progress.finish() }
         try await ExportReader(format: options.format, messagesMin: options.messagesMin, into: self).read(paths)
         try await flush()
+        if let notes { try await prune(paths, in: notes) }
+        if notes != nil, noteIDs.hasUnreadableRepository {
+            progress.note("warning: Git cannot read a repository, so its notes are known only by their absolute paths")
+        }
+        if options.prunes, notes == nil || !paths.contains(where: Files.isDirectory) {
+            progress.note("warning: --prune finds deleted files only in a folder of notes")
+        }
         if options.onlyCleans { namespaces.values.forEach(reportUncleaned) }
         summary.refused = refusedIDs.count
         return summary
@@ -68,6 +80,13 @@ package final class Miner {
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }
         let namespace = try await namespace(options.namespace ?? conversation.format.defaultNamespace)
         if options.onlyCleans { return try await clean(conversation, in: namespace) }
+        if let note = conversation.note {
+            notes = namespace
+            if conversation.messages.isEmpty { emptyNotes.insert(conversation.id) }
+            if let date = note.unreadableDate {
+                progress.note("warning: \(note.path) gets the time of its file: write the date '\(date)' as YYYY-MM-DD")
+            }
+        }
         namespace.adoptFormerIDs(of: conversation)
         if namespace.ledger != nil { conversation.addOutlines() }
         if options.isCapture {
@@ -165,6 +184,8 @@ package final class Miner {
                     number == 1 && !part.keys.isEmpty && old.isTitledByOpening && !old.isEdited
                     && old.opening != MinedNamespace.opening(of: part.text)
                 if isRenamed { title = namespace.reserve(conversation.title) }
+                let isChanged = old.fingerprint != fingerprint
+                let metadata = conversation.addingNote(to: metadata, storedAs: old.minedTitle, isChanged: isChanged)
                 memory = try await update(old, to: part, titled: isRenamed ? title : nil, metadata)
                 if memory == nil, isCaptured {
                     refused(old.id, old.title, "it was edited or removed during this run", messages: part.messages)
@@ -176,6 +197,7 @@ package final class Miner {
                 let first = isCaptured ? "Conversation \(id.suffix(8))" : title ?? conversation.title
                 let name = namespace.reserve(number == 1 ? conversation.title : "\(first) (part \(number))")
                 title = title ?? (number == 1 ? name : first)
+                let metadata = conversation.addingNote(to: metadata, storedAs: name, isChanged: true)
                 memory = try await create(part, titled: name, metadata, in: namespace.name)
             }
             guard let memory else { continue }
@@ -188,7 +210,7 @@ package final class Miner {
         let rest = stored.filter { !used.contains($0.id) }
         summary.edited += (current + rest).count(where: \.isEdited)
         for memory in rest where !memory.isEdited {
-            try await archive(memory, because: Self.outdatedReason)
+            summary.archived += try await archive(memory, because: Self.outdatedReason)
             namespace.ledger?.set([], of: memory.id, in: id)
         }
         return current + rest.filter(\.isEdited)
@@ -208,16 +230,16 @@ package final class Miner {
 
     private func namespace(_ name: String) async throws -> MinedNamespace {
         if let known = namespaces[name] { return known }
-        let namespace = MinedNamespace(name)
+        let namespace = MinedNamespace(name, noteIDs)
         namespaces[name] = namespace
         summary.namespaces.append(name)
-        guard !options.isDryRun else { return namespace }
+        guard !options.isDryRun || options.prunes else { return namespace }
         let store = try await connected().store
         do {
             try await load(namespace, from: store)
         } catch let refused as ErrorResponse where refused.status == 403 {
             // Without the ledger, erased text would be stored again.
-            guard !CaptureLedger.isKept(in: name) else {
+            guard !CaptureLedger.isKept(in: name), !options.prunes else {
                 throw ToolError("nothing was stored in \(name): \(refused)")
             }
             progress.note("warning: this key cannot read \(name), so conversations imported earlier are not updated")
@@ -314,7 +336,10 @@ package final class Miner {
     ) async throws -> MinedNamespace.Stored? {
         let isChanged = old.fingerprint != metadata.string("mined_hash")
         let isRaised = MemoryInput.tiers.drop { $0 != old.tier }.dropFirst().contains(options.tier)
-        guard !options.isDryRun, isChanged || isRaised || old.origin != metadata.string("mined_id") else {
+        let isRelabeled =
+            old.origin != metadata.string("mined_id")
+            || ["mined_title", "mined_date"].contains { metadata[$0] != nil && metadata[$0] != old.noteFields[$0] }
+        guard !options.isDryRun, isChanged || isRaised || isRelabeled else {
             summary.unchanged += 1
             return old
         }
@@ -345,13 +370,15 @@ package final class Miner {
         }
     }
 
-    func archive(_ old: MinedNamespace.Stored, because reason: String) async throws {
-        guard !options.isDryRun else { return }
+    /// Returns the number of archived memories, which is 0 or 1.
+    func archive(_ old: MinedNamespace.Stored, because reason: String) async throws -> Int {
+        guard !options.isDryRun else { return 0 }
         do {
             let body: JSONValue = ["ids": [.string(old.id)], "reason": .string(reason)]
-            summary.archived += try await connected().store.send("POST", "/api/v1/archive", body).integer("count")
+            return try await connected().store.send("POST", "/api/v1/archive", body).integer("count")
         } catch let error as ErrorResponse {
-            fail("cannot archive '\(old.title)', which its conversation no longer has: \(error)")
+            fail("cannot archive '\(old.title)', which the input no longer has: \(error)")
+            return 0
         }
     }
 

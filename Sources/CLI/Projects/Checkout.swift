@@ -175,7 +175,7 @@ public struct Checkout: Sendable {
     func hasRecorded(_ identity: ProjectIdentity) -> Bool { recordedIdentities.contains(identity) }
 
     /// Distinguishes the directory from its clones and copies, and stays the same if it is moved.
-    var fingerprint: String { status("%i %.9W") }
+    package var fingerprint: String { status("%i %.9W") }
 
     /// Returns the command that gives the directory a namespace.
     func command(toUse namespace: String) -> String {

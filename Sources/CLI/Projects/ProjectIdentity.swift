@@ -20,7 +20,7 @@ public struct ProjectIdentity: Hashable, Sendable {
     }
 
     /// Returns whether another address is that of this project. A host without a dot can be an SSH alias of any host.
-    func matches(_ address: String) -> Bool {
+    package func matches(_ address: String) -> Bool {
         let other = Self(name: name, address: address)
         guard isRemote, other.isRemote, parts.count > 2, address != self.address else { return address == self.address }
         return parts.dropFirst() == other.parts.dropFirst() && parts[0].contains(".") != other.parts[0].contains(".")

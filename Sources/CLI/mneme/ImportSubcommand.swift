@@ -3,16 +3,22 @@ import Client
 import ClusterTools
 import Import
 import JSON
+import Operations
 import Posix
+import StoreAccess
 
-/// `mneme import` loads a database or export of v0.6.3 into a cluster and reports what changed.
+/// `mneme import` loads JSON Lines, an export or a database of v0.6.3 into a cluster and reports what changed.
 struct ImportSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Import a JSON export or a v0.6.3 database.",
+        abstract: "Import JSON Lines, a JSON export or a v0.6.3 database.",
         discussion: """
+            mneme import memories.jsonl
             mneme import ~/.claude/ai-memory.db
             mneme import export.json --endpoints 127.0.0.1:9077,127.0.0.1:9078
+
+            A line of JSON Lines needs only content, and may have date, namespace, tags and metadata. By default, it \
+            goes to the project's namespace and replaces no memory.
 
             From a database, this imports memories, links with their validity, aliases, the archive and namespace \
             standards. From an export, it imports everything. If a different memory with the same id or title exists, \
@@ -20,8 +26,10 @@ struct ImportSubcommand: AsyncParsableCommand {
             Repeating an import restores deleted memories and leaves the rest unchanged.
             """)
 
-    @Argument(help: "The database file or the JSON export, or - for an export on standard input.")
+    @Argument(help: "The file, or - for JSON Lines or an export on standard input.")
     var file: String
+    @Option(name: .shortAndLong, help: "Namespace of the JSON Lines that have none. (default: name of the project)")
+    var namespace: String?
     @Option(
         name: .long,
         help: "Which memory wins a conflict: newer (default), replace (the file's) or skip (the existing one).")
@@ -37,18 +45,32 @@ struct ImportSubcommand: AsyncParsableCommand {
 
     func run() async throws {
         let isJSON = client.json
-        var options = client.options(agentID: agentID)
-        // A batch may wait for its turn behind other large writes, and a new attempt would lose its place.
-        options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds
         let console = Console()
         let report: Importer.Report
+        // JSON Lines print their messages as they go.
+        var messages: [String] = []
         do {
             let progress = ProgressLine()
             defer { progress.finish() }
-            let importer = Importer(
-                try await client.memoryEndpoints(), onConflict: onConflict, options: options)
-            report = try await importer.run(path: file) { table, sent, total in
-                progress.show(table, done: sent, of: total, .rows)
+            let endpoints = try await client.memoryEndpoints()
+            switch try ImportFile.open(file) {
+            case .tables(let source):
+                guard namespace == nil else { throw ToolError("--namespace is for JSON Lines; an export has its own") }
+                let importer = Importer(endpoints, onConflict: onConflict, options: options(agentID: agentID))
+                report = try await importer.run(source, cleansRows: true) { table, sent, total in
+                    progress.show(table, done: sent, of: total, .rows)
+                }
+                messages = report.notes + report.errors
+            case .lines(let lines, let position):
+                let agent = try CallerIdentity.agentID(flag: agentID)
+                let store = StoreClient(endpoints: endpoints, options: options(agentID: agent))
+                var importer = LineImporter(store, onConflict: onConflict, progress: progress)
+                report = try await importer.run(lines, author: store.agentOfKey(), position: position) {
+                    let name = try await client.namespace(namespace)
+                    if let problem = Validation.namespace(name) { throw ToolError(problem) }
+                    if namespace == nil { progress.note("note: rows without a namespace go to \(name)") }
+                    return name
+                }
             }
         } catch let error as ToolError {
             Console.error(block: "Error: \(error)")
@@ -60,14 +82,21 @@ struct ImportSubcommand: AsyncParsableCommand {
         } else {
             let sent = report.sent.filter { $0.rows > 0 }.map { "\($0.rows) \($0.table)" }.joined(separator: ", ")
             console.line("sent: \(sent.isEmpty ? "nothing" : sent)")
-            for line in report.notes + report.errors { Console.error(line) }
+            for line in messages { Console.error(line) }
             Console.write(
-                "imported \(report.memories) memories and \(report.links) links, \(report.errors.count) errors\n")
+                "imported \(report.memories) memories and \(report.links) links, \(report.errorCount) errors\n")
             if let counts = report.counts { print(counts.text) }
             if let counts = report.records { print("records: \(counts.text)") }
             if !report.leftOut.isEmpty { print("not imported: \(report.leftOut.joined(separator: ", "))") }
         }
         if !report.errors.isEmpty { throw ExitCode(ExitStatus.failure) }
+    }
+
+    private func options(agentID: String?) -> ClientOptions {
+        var options = client.options(agentID: agentID)
+        // A batch may wait for its turn behind other large writes, and a new attempt would lose its place.
+        options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds
+        return options
     }
 
     private static func document(_ report: Importer.Report) -> JSONObject {

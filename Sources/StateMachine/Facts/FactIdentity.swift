@@ -22,16 +22,22 @@ public struct FactDetails: Equatable, Sendable {
     public func contradicts(_ other: Self) -> Bool {
         metadata.members.contains { other.metadata[$0.key] ?? $0.value != $0.value }
     }
-}
 
-extension Memory {
     /// The details as feature level 13 compares them, or nil if there are none. Stored titles have their hash.
-    fileprivate var hashedDetails: [UInt8]? {
-        let own = metadataObject.members.filter { MetadataKey.isHashedInTitle($0.key) }
+    package static func hashed(metadata: JSONObject, tags: [String]) -> [UInt8]? {
+        let own = metadata.members.filter { MetadataKey.isHashedInTitle($0.key) }
         if own.isEmpty, tags.isEmpty { return nil }
         let sortedTags = tags.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
         return Array((JSONObject(own.map { ($0.key, $0.value) }).text + TagsText.encode(sortedTags)).utf8)
     }
+
+    package static func titleSuffix(_ hashed: [UInt8]) -> String {
+        " #" + hexadecimal(SHA256Digest.of(hashed).prefix(6))
+    }
+}
+
+extension Memory {
+    fileprivate var hashedDetails: [UInt8]? { FactDetails.hashed(metadata: metadataObject, tags: tags) }
 }
 
 extension ApplyContext {
@@ -54,7 +60,7 @@ extension ApplyContext {
         let plain = try lookUp(textOf: store, where: matches)
         guard plain.known == nil, let hashed else { return plain }
         var detailed = store
-        detailed.title += " #" + hexadecimal(SHA256Digest.of(hashed).prefix(6))
+        detailed.title += FactDetails.titleSuffix(hashed)
         return try lookUp(textOf: detailed, where: matches)
     }
 

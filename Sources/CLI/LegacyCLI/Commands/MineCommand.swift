@@ -18,6 +18,7 @@ enum MineCommand {
             .option("tier", "t", help: "Tier: short, mid or long; by default long, or mid when run as ai-memory"),
             .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"),
             .flag("redact", help: "Leave out text that looks like a credential"),
+            .flag("prune", help: "Archive the folder's notes whose files are gone or empty"),
             .flag("clean", help: "Only take the client's own text out of stored sessions; see mneme doctor"), .dryRun,
         ]
     ) { call in
@@ -33,6 +34,7 @@ enum MineCommand {
         options.namespace = call["namespace"]
         options.messagesMin = call.count("min-messages")
         options.redacts = call.flag("redact")
+        options.prunes = call.flag("prune")
         options.onlyCleans = call.flag("clean")
         options.isDryRun = call.flag("dry-run")
         let miner = try Miner(options) {
@@ -55,7 +57,8 @@ extension MineSummary {
         // v0.6.3 does not count short conversations as skipped.
         let skippedCount = skipped.values.reduce(0, +) - (isLegacy ? skipped[.tooShort, default: 0] : 0)
         var json = document.adding("namespace", .string(namespace)).adding("tier", .string(tier))
-        var (lines, details) = ([String](), details(messagesMin: call.count("min-messages")))
+        var lines: [String]
+        var details = details(messagesMin: call.count("min-messages"), isDryRun: call.flag("dry-run"))
         if call.flag("dry-run") {
             json = json.adding("dry_run", true).adding("filtered", .count(longEnough))
                 .adding("memories", .array(planned)).adding("would_import", .count(planned.count))
@@ -70,7 +73,7 @@ extension MineSummary {
         } else {
             let counts = [
                 "imported": imported, "skipped": skippedCount, "created": created, "updated": updated,
-                "unchanged": unchanged, "archived": archived, "edited": edited,
+                "unchanged": unchanged, "archived": archived, "edited": edited, "pruned": pruned,
             ]
             json = counts.reduce(json) { $0.adding($1.key, .count($1.value)) }
             lines = [

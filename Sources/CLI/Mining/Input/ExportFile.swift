@@ -1,31 +1,10 @@
 // The files that `mine` reads, whether they are named directly, or are in a folder or a ZIP archive.
 
 import Foundation
+import Import
 import Posix
 import StoreAccess
 import TextFormats
-
-/// Bytes that are read one chunk at a time.
-struct ByteStream {
-    static let chunkBytes = 1 << 16
-    /// The limit for what is held in memory at once: a conversation's JSON, a note, or a file in UTF-16.
-    static let heldBytesMax = 256 << 20
-
-    /// Returns the next chunk, which is never empty, or nil at the end.
-    let next: () throws(ToolError) -> [UInt8]?
-
-    /// Reads the rest and appends it to `start`.
-    func remainder(after start: [UInt8] = [], of path: String) throws(ToolError) -> [UInt8] {
-        var bytes = start
-        while let chunk = try next() {
-            bytes += chunk
-            guard bytes.count <= Self.heldBytesMax else {
-                throw ToolError("\(path) is larger than \(Self.heldBytesMax >> 20) MiB: split it into several files")
-            }
-        }
-        return bytes
-    }
-}
 
 /// A regular file that is open for reading, until the last reference to it ends.
 final class OpenFile {
@@ -136,5 +115,11 @@ struct ExportFile {
                 try archive.open(entry)
             }
         }
+    }
+}
+
+extension RecordReader {
+    init(_ file: ExportFile) throws(ToolError) {
+        try self.init(file.open(), path: file.path, isLines: file.hasExtension("jsonl", "ndjson"))
     }
 }

@@ -1,3 +1,4 @@
+import Import
 import JSON
 import Posix
 import StoreAccess
@@ -32,6 +33,9 @@ final class ExportReader {
     func read(_ paths: [String]) async throws {
         let inputs = try paths.map(ExportFile.all)
         for files in inputs { rollouts.add(input: files) }
+        for file in inputs.joined() where isNote(file) || file.hasExtension("zip") {
+            miner.noteIDs.addInput(file.location)
+        }
         var empty: [String] = []
         for (path, files) in zip(paths, inputs) {
             let before = foundCount + miner.summary.errors
@@ -54,13 +58,14 @@ final class ExportReader {
             "found no conversation or note in \(paths.joined(separator: ", ")): expected \(expected)\(hint)")
     }
 
+    private func isNote(_ file: ExportFile) -> Bool {
+        file.hasExtension("md", "markdown") || (file.isNamed && wanted == .markdown)
+    }
+
     /// Reads the conversations among `files`, or else the notes, or else the archives. The notes and archives that
     /// accompany conversations are attachments.
     private func read(_ files: [ExportFile], depth: Int) async throws {
         let before = foundCount
-        let isNote = { [wanted] (file: ExportFile) in
-            file.hasExtension("md", "markdown") || (file.isNamed && wanted == .markdown)
-        }
         let lists = files.filter { SlackWorkspace.lists.contains($0.name) }.map { ($0.location, $0) }
         let listsByLocation = Dictionary(lists) { first, _ in first }
         var others: [ExportFile] = []
@@ -75,7 +80,7 @@ final class ExportReader {
         }
         if foundCount == before, others.contains(where: isNote), accepts(.markdown) {
             for file in others where isNote(file) {
-                if let note = reporting({ () throws(ToolError) in try Conversation(note: file) }) {
+                if let note = reporting({ () throws(ToolError) in try Conversation(note: file, miner.noteIDs) }) {
                     try await pass(note)
                 }
             }

@@ -1,5 +1,6 @@
 import CZlib
 import Foundation
+import Import
 import Posix
 
 /// Reads the files of a ZIP archive as streams, without unpacking it.

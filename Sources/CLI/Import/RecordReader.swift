@@ -6,7 +6,9 @@ import TextFormats
 ///
 /// It only finds where a record ends, and leaves the parsing to `JSONValue`. An export therefore needs the memory of
 /// its largest record, and an invalid record does not affect the others.
-struct RecordReader {
+package struct RecordReader {
+    /// The line on which the last record begins.
+    package private(set) var recordLine = 0
     private let stream: ByteStream
     private let path: String
     private var chunk: [UInt8]
@@ -17,31 +19,33 @@ struct RecordReader {
     private var isInArray = false
     private var hasFailed = false
 
-    init(_ file: ExportFile) throws(ToolError) {
-        (stream, path, isLines) = (try file.open(), file.path, file.hasExtension("jsonl", "ndjson"))
+    package init(_ stream: ByteStream, path: String, isLines: Bool) throws(ToolError) {
+        self.stream = stream
+        self.path = path
+        self.isLines = isLines
         chunk = try stream.next() ?? []
         let isWide = [[0xFF, 0xFE], [0xFE, 0xFF], [0, 0, 0xFE, 0xFF]].contains { [chunk] in chunk.starts(with: $0) }
         chunk = WrittenText.utf8(isWide ? try stream.remainder(after: chunk, of: path) : chunk)
     }
 
     /// Returns the next record, or nil at the end. After an error, reading continues with the following record.
-    mutating func next() throws(ToolError) -> JSONValue? {
+    package mutating func next() throws(ToolError) -> JSONValue? {
         guard !hasFailed else { return nil }
-        let record: (bytes: [UInt8], line: Int)
+        let record: [UInt8]
         do {
             guard try findRecord() else { return nil }
-            let start = line
-            record = (try takeRecord(), start)
+            recordLine = line
+            record = try takeRecord()
         } catch {
             hasFailed = true
             throw error
         }
         do {
-            do { return try JSONValue.parse(record.bytes) } catch {
-                return try JSONValue.parse(Self.repairingSurrogates(record.bytes))
+            do { return try JSONValue.parse(record) } catch {
+                return try JSONValue.parse(Self.repairingSurrogates(record))
             }
         } catch {
-            let line = record.line + (error.kind == .unexpectedEnd ? 0 : error.line - 1)
+            let line = recordLine + (error.kind == .unexpectedEnd ? 0 : error.line - 1)
             let remedy = error.kind == .invalidUTF8 ? "save the file as UTF-8" : "correct it or export it again"
             throw ToolError(
                 "invalid JSON on line \(line) of \(path): \(error.reason); \(remedy)")

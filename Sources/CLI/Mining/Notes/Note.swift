@@ -1,0 +1,81 @@
+// Markdown notes, each of which is a conversation of one message.
+
+import Import
+import JSON
+import Posix
+import TextFormats
+
+/// What only a note has.
+struct Note {
+    let path: String
+    /// See `NoteIDs`.
+    let checkout: String?
+    /// The date that its author gave it.
+    let date: Instant?
+    /// A date that is written in an unknown or ambiguous way, if the note has no other.
+    let unreadableDate: String?
+}
+
+extension Conversation {
+    /// The lines after the front matter, not counting empty ones, in which a `Date:` line counts.
+    private static let headLinesMax = 8
+
+    /// Reads a note. Its title is that of its front matter, the heading with which it begins, or its file name. The
+    /// front matter stays in the text.
+    init(note file: ExportFile, _ ids: NoteIDs) throws(ToolError) {
+        let bytes = WrittenText.utf8(try file.open().remainder(of: file.path))
+        guard !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) else {
+            throw ToolError("\(file.path) is not UTF-8: save it as UTF-8, or as UTF-16 with a byte-order mark")
+        }
+        self.init(.markdown)
+        add(text, by: nil)
+        var lines = (messages.first?.text ?? "").split(separator: "\n", maxSplits: 200).map {
+            WrittenText.trimmed(String($0))
+        }[...]
+        var fields: [String: String] = [:]
+        if lines.first == "---", let end = lines.dropFirst().firstIndex(of: "---") {
+            for line in lines[..<end] {
+                let pair = line.split(separator: ":", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
+                guard pair.count == 2, fields[pair[0].lowercased()] == nil else { continue }
+                let isQuoted = ["\"", "'"].contains { pair[1].hasPrefix($0) && pair[1].hasSuffix($0) }
+                fields[pair[0].lowercased()] = isQuoted ? String(pair[1].dropFirst().dropLast()) : pair[1]
+            }
+            lines = lines[end...].dropFirst()
+        }
+        let heading = lines.first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
+        id = ids.id(of: file.location)
+        name = fields["title"] ?? heading ?? file.stem
+        let head = lines.prefix(Self.headLinesMax).prefix { !$0.hasPrefix("```") && !$0.hasPrefix("~~~") }
+        let written = [fields["created"], fields["date"], head.lazy.compactMap(Self.date(inLine:)).first]
+            .compactMap { $0?.prefix { $0 != "#" }.filter { !"\"'".contains($0) } }
+        let dates = written.map { String($0) } + (file.stem.contains("-") ? [file.stem] : [])
+        let date = dates.lazy.compactMap { WrittenTime($0)?.instant }.first
+        note = Note(
+            path: file.path, checkout: ids.checkout(of: file.location), date: date,
+            unreadableDate: date == nil ? dates.prefix(written.count).first { $0.contains(where: \.isNumber) } : nil)
+        createdAt = date ?? file.time
+    }
+
+    /// Reads `Date: …`, also as an item of a list or with emphasis.
+    private static func date(inLine line: String) -> String? {
+        let plain = line.prefix(WrittenTime.bytesMax).filter { !"*_".contains($0) }.drop { "-+ ".contains($0) }
+        return plain.lowercased().hasPrefix("date:") ? WrittenText.trimmed(String(plain.dropFirst(5))) : nil
+    }
+
+    /// Adds a note's present title and date to the metadata of a part, whose own title and creation time never change.
+    /// - Parameter title: The title under which the part was first stored. It keeps the number that makes it unique.
+    func addingNote(to metadata: JSONValue, storedAs title: String, isChanged: Bool) -> JSONValue {
+        guard let note else { return metadata }
+        let own = self.title
+        let part = metadata.integer("mined_part")
+        let suffix = title.dropFirst(own.count)
+        let isCurrent =
+            title.hasPrefix(own) && (suffix.isEmpty || suffix.wholeMatch(of: /(?: \((?:part )?\d+\))+/) != nil)
+        let present = isCurrent ? title : part == 1 ? own : "\(own) (part \(part))"
+        // Every checkout has its own file times, so those count only for a new text.
+        let date = isChanged ? createdAt : note.date
+        return metadata.adding("mined_title", [title: .string(present)])
+            .adding("mined_date", .optional(date.map { Timestamp.text($0) }))
+            .adding("mined_checkout", .optional(note.checkout))
+    }
+}

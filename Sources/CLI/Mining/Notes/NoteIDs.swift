@@ -1,0 +1,74 @@
+import Foundation
+import Projects
+import StoreAccess
+
+/// Translates between the path of a note and its id.
+///
+/// In a Git repository the id is `PROJECT//PATH`, so that all checkouts agree on it. Elsewhere it is the absolute path,
+/// which releases up to 0.4.0 used in repositories too.
+final class NoteIDs {
+    private struct Worktree {
+        let top: String
+        let project: ProjectIdentity
+        /// Stays the same if the checkout is moved or gets another remote, although its project then changes.
+        let fingerprint: String
+
+        func id(of path: Substring) -> String { project.address + NoteIDs.separator + path }
+    }
+
+    private static let separator = "//"
+
+    private(set) var hasUnreadableRepository = false
+    private var worktreesByDirectory: [String: Worktree?] = [:]
+    /// The worktrees from which this run reads.
+    private var inputs: [Worktree] = []
+
+    /// Call this for all of the input before the other methods.
+    func addInput(_ location: String) {
+        guard let tree = worktree(of: location), !inputs.contains(where: { $0.top == tree.top }) else { return }
+        inputs.append(tree)
+    }
+
+    func id(of location: String) -> String {
+        worktree(of: location).map { $0.id(of: Substring(location.utf8.dropFirst($0.top.utf8.count + 1))) } ?? location
+    }
+
+    func checkout(of location: String) -> String? { worktree(of: location)?.fingerprint }
+
+    /// Returns the id that a stored note has today.
+    /// - Parameter checkout: The fingerprint of the checkout from which it was last written.
+    func currentID(of stored: String, checkout: String?) -> String {
+        guard let (project, path) = Self.parts(of: stored) else { return inputs.isEmpty ? stored : id(of: stored) }
+        let tree = inputs.first { $0.project.matches(project) } ?? inputs.first { $0.fingerprint == checkout }
+        return tree?.id(of: path) ?? stored
+    }
+
+    /// Returns where a note's file should be, or nil if this run knows no checkout of its project.
+    func location(of id: String) -> String? {
+        guard let (project, path) = Self.parts(of: id) else { return id }
+        if let tree = inputs.first(where: { $0.project.address == project }) { return tree.top + "/" + path }
+        // The address of a repository without a remote is its path.
+        if project.hasPrefix("~") { return Checkout.home + project.dropFirst() + "/" + path }
+        return project.hasPrefix("/") ? project + "/" + path : nil
+    }
+
+    private static func parts(of id: String) -> (project: String, path: Substring)? {
+        id.firstRange(of: separator).map { (String(id[..<$0.lowerBound]), id[$0.upperBound...]) }
+    }
+
+    private func worktree(of location: String) -> Worktree? {
+        let directory = Files.parent(location)
+        guard location.hasPrefix("/"), location.utf8.count < PATH_MAX, directory.count > 1 else { return nil }
+        if let known = worktreesByDirectory[directory] { return known }
+        let tree = Files.exists(directory + "/.git") ? worktree(at: directory) : worktree(of: directory)
+        worktreesByDirectory.updateValue(tree, forKey: directory)
+        return tree
+    }
+
+    private func worktree(at top: String) -> Worktree? {
+        let checkout = Checkout(top)
+        if checkout.gitFailure != nil { hasUnreadableRepository = true }
+        guard checkout.gitDirectory != nil, let project = checkout.identity else { return nil }
+        return Worktree(top: top, project: project, fingerprint: checkout.fingerprint.fingerprint)
+    }
+}

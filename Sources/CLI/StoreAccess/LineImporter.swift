@@ -1,0 +1,97 @@
+import APICodec
+import ClusterTools
+import Foundation
+import Import
+import JSON
+import Posix
+
+/// Imports JSON Lines one batch at a time, and prints each problem with its line as soon as it is known.
+package struct LineImporter {
+    private static let batchBytesMax = 4 << 20
+
+    private let store: StoreClient
+    private let onConflict: String?
+    private let importer: Importer
+    private let progress: ProgressLine
+    private var batch: [(row: JSONValue, line: Int, isNamed: Bool)] = []
+    private var batchBytes = 0
+    private var sentCount = 0
+    private var counts = Importer.Counts()
+    private var report = Importer.Report()
+
+    /// - Parameter onConflict: By default no memory is replaced, since a row without a date always looks newer.
+    package init(_ store: StoreClient, onConflict: String?, progress: ProgressLine) {
+        self.store = store
+        self.onConflict = onConflict
+        self.progress = progress
+        importer = Importer(store.endpoints, onConflict: onConflict ?? "skip", options: store.options)
+    }
+
+    /// - Parameter defaultNamespace: Called at most once, for the first row that has no namespace.
+    package mutating func run(
+        _ lines: RecordReader, author: String, position: () -> (done: Int, total: Int),
+        defaultNamespace: () async throws -> String
+    ) async throws -> Importer.Report {
+        var lines = lines
+        var namespace: String?
+        let now = Now.text
+        while let value = nextValue(of: &lines) {
+            let line = ImportedLine(value, author: author, now: now)
+            guard line.problems.isEmpty else {
+                fail("line \(lines.recordLine): " + line.problems.joined(separator: "; "))
+                continue
+            }
+            var row = line.row
+            if row["namespace"] == nil, namespace == nil { namespace = try await defaultNamespace() }
+            row["namespace"] = row["namespace"] ?? .optional(namespace)
+            row["id"] = row["id"] ?? .string(UUID().uuidString.lowercased())
+            batch.append((.object(row), lines.recordLine, line.isNamed))
+            batchBytes += value.string("content").utf8.count
+            guard batch.count == Importer.rowsMax || batchBytes > Self.batchBytesMax else { continue }
+            try await sendBatch()
+            let (done, total) = position()
+            progress.show(total > 0 ? "importing" : "\(sentCount) rows imported", done: done, of: total)
+        }
+        try await sendBatch()
+        report.counts = counts
+        report.sent = [(ImportTable.memories.rawValue, sentCount)]
+        return report
+    }
+
+    private mutating func nextValue(of lines: inout RecordReader) -> JSONValue? {
+        while true {
+            do { return try lines.next() } catch { fail(error.description) }
+        }
+    }
+
+    private mutating func sendBatch() async throws(ToolError) {
+        let result = try await importer.run(export: ["memories": .array(batch.map(\.row))])
+        report.memories += result.memories
+        counts.add(result.counts ?? Importer.Counts())
+        sentCount += batch.count
+        // The node names a row by its id: at the start of an error, and in parentheses in a note.
+        let rows = Dictionary(batch.map { ($0.row.string("id")[...], $0) }) { $1 }
+        for error in result.errors {
+            let id = error.prefix { $0 != ":" }
+            fail(rows[id].map { "line \($0.line)\(error.dropFirst(id.count))" } ?? error)
+        }
+        for note in result.notes {
+            let row = note.split { "()".contains($0) }.compactMap { rows[$0] }.last
+            let message = row.map { "line \($0.line): \(note)" } ?? note
+            // A derived title shows that the store has had the row's text. An expired row goes to the archive.
+            if row?.isNamed == true, onConflict == nil, !note.hasSuffix("in the archive") {
+                fail(message + ". Change its title and id, or give --on-conflict")
+            } else {
+                progress.note(message)
+                report.add(note: message)
+            }
+        }
+        batch = []
+        batchBytes = 0
+    }
+
+    private mutating func fail(_ message: String) {
+        progress.note("error: " + message)
+        report.add(error: message)
+    }
+}

@@ -1,0 +1,51 @@
+import JSON
+import Randomness
+import Testing
+
+@testable import Import
+
+/// `mneme import` with JSON Lines.
+struct LineImportTests {
+    @Test func `rows keep their dates, and a repeated import changes nothing`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            printf '%s\n' '{"content":"Tea"}' '{"content":"Tea","metadata":{"user":"ann"}}' '{"content":"Redis"}' \
+              '{"content":"Ran","date":"2024-03-09"}' '{"content":"Ran","date":"2024-03-10","tags":null}' > rows
+            says 'created 5' mneme import rows
+            says 'already remembered' mneme remember Tea
+            mneme list -n shop --until 2024-03-09 --json | jq -e '.count == 1 and .memories[0].tier == "long"'
+            mneme update $(holder Redis) -c Valkey
+            before=$(mneme audit)
+            { printf '\xef\xbb\xbf\r\n'; sed 's/$/\r\n/; s/2024-03-09/March 9, 2024/' rows; } | mneme import -
+            sed 's/"2024-03-09"/1709942400000/' rows | iconv -t UTF-16 | mneme import -
+            jq . rows | says 'unchanged 4, skipped 1' mneme import -
+            [ "$(mneme audit)" = "$before" ]
+            seq -f '{"content":"%g"}' 1100 > many
+            head -n 30 many | mneme import - -n many
+            says 'created 1070, replaced 0, unchanged 30' mneme import many -n many
+            """#)
+    }
+
+    @Test func `a bad row is reported with its line and all its problems`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            printf '%s\n' '{"content":"cut' '' '{"text":"a","date":"01/02/2024","tags":[1]}' \
+              '{"content":"one","title":"T"}' '{"content":"two","title":"T"}' '7' '{"content":"last"}' > rows
+            fails 'line 3: content is missing.*ambiguous.*tags.*unknown field .text' mneme import rows
+            for text in 'JSON on line 1 ' 'error: line 5: skipped' 'line 6: expected an object' '2 memories.* 4 errors'; do
+              grep -- "$text" said
+            done
+            """#)
+    }
+
+    @Test func `no beginning of an export is taken for rows`() {
+        var random = SplitMix64(seed: 1)
+        for _ in 0..<200 {
+            let row: JSONValue = ["content": .string(String(repeating: "é\n{", count: random.next(below: 9)))]
+            let rows = [String](repeating: row.text, count: 1 + random.next(below: 4))
+            let export = Array("{\"content\":1.5e3,\"memories\":[\n\(rows.joined(separator: ",\n"))]}".utf8)
+            #expect(!ImportFile.beginsWithLines(Array(export.prefix(random.next(below: export.count + 9)))))
+            #expect(ImportFile.beginsWithLines(Array(rows.joined(separator: "\n").utf8)))
+        }
+    }
+}

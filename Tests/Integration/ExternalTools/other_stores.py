@@ -1,0 +1,79 @@
+"""Runs the guide's recipes for other stores, with the real mem0 and Chroma. The argument is the executable."""
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from datetime import datetime
+from pathlib import Path
+
+GUIDE = Path("docs/guide/importing.md").read_text().partition("## Coming from another store")[2]
+USERS = ["ann", "ann/b"]
+
+
+def fill_mem0():
+    import mem0
+    from mem0.embeddings.mock import MockEmbeddings
+
+    unused = {"provider": "openai", "config": {"api_key": "unused", "openai_base_url": "http://127.0.0.1:1"}}
+    memory = mem0.Memory.from_config({
+        "embedder": unused, "llm": unused, "history_db_path": "history.db",
+        "vector_store": {"provider": "qdrant", "config": {"path": "qdrant", "embedding_model_dims": 10}}})
+    memory.embedding_model = MockEmbeddings()
+    for user in USERS:
+        for number in range(25):
+            memory.add(f"Fact {number}", user_id=user, agent_id="chef", metadata={"store": "mem0"}, infer=False)
+    memory.add("On leave", user_id="ann", expiration_date="2099-01-05", infer=False)
+    return memory
+
+
+def fill_chroma():
+    import chromadb
+
+    collection = chromadb.EphemeralClient(chromadb.Settings(anonymized_telemetry=False)).create_collection("facts")
+    ids = [str(number) for number in range(300)]
+    metadatas = [{"user_id": USERS[number % 2], "date": 1709942400.5, "store": "chroma"} for number in range(299)]
+    collection.add(ids, [[1.0]] * 300, [*metadatas, None], [f"Document {number}" for number in ids])
+    return collection
+
+
+def check():
+    scope = {"json": json, "users": USERS, "memory": fill_mem0(), "collection": fill_chroma()}
+    Path("memory.jsonl").write_text(
+        '{"type":"entity","name":"Shop","entityType":"service","observations":["Runs on port 80"]}\n'
+        '{"type":"relation","from":"Shop","to":"Valkey","relationType":"uses"}')
+    Path("memories.csv").write_text('\ufeffcontent,date,tags\r\n"Tea, ""green""",9 Mar 2024,"a, b"\r\nUndated,,\r\n')
+    for language, code in 2 * re.findall(r"```(\w+)\n(.*?)```", GUIDE, re.DOTALL):
+        if language == "python":
+            exec(code, scope)
+        else:
+            subprocess.check_call(["bash", "-eo", "pipefail", "-c", code])
+    rows = json.loads(subprocess.check_output(["mneme", "export"]))["memories"]
+    assert len(rows) == 1 + 51 + 300 + 3 + 2, len(rows)
+    stored = {(row["namespace"], row["content"]): row for row in rows}
+    for page, namespace in zip(json.loads(Path("mem0.json").read_text()), ["users/ann", "users/ann%2Fb"]):
+        for original in page["results"]:
+            row = stored[namespace, original["memory"]]
+            assert datetime.fromisoformat(row["created_at"]) == datetime.fromisoformat(original["created_at"]), row
+            assert row["metadata"].get("agent") == original.get("agent_id"), row
+    assert stored["users/ann", "On leave"]["expires_at"].startswith("2099-01-05")
+    assert stored["users/ann", "Document 298"]["created_at"].startswith("2024-03-09")
+    assert stored["users/ann%2Fb", "Document 1"]["metadata"]["store"] == "chroma"
+    assert ("unassigned", "Document 299") in stored
+    assert ("global", "Shop: Runs on port 80") in stored
+    assert ("global", "Shop uses Valkey") in stored
+    assert stored["global", 'Tea, "green"']["tags"] == ["a", "b"]
+
+
+if __name__ == "__main__":
+    path = f"{Path(sys.argv[1]).resolve().parent}:{os.environ['PATH']}"
+    with tempfile.TemporaryDirectory() as home:
+        os.environ.clear()
+        os.environ.update(HOME=home, PATH=path, MNEME_EMBEDDINGS="off", MEM0_TELEMETRY="False")
+        os.chdir(home)
+        subprocess.check_call(["mneme", "connection", "use", "personal"])
+        try:
+            check()
+        finally:
+            subprocess.call(["mneme", "personal", "stop"])
