@@ -31,6 +31,16 @@ struct NamespaceErasureTests {
             """#)
     }
 
+    @Test func `a copy in another namespace is named`() async throws {
+        try await HookMemoryTests().shell(
+            """
+            mneme remember -n users/ann quokka
+            mneme promote $(holder quokka) --to-namespace users
+            says 'not erased: .* derived' mneme erase --namespace users/ann --yes
+            grep $(holder quokka) said
+            """)
+    }
+
     @Test func `the files are rewritten although an announced erasure never comes`() async throws {
         // Tier: push
         try await HookMemoryTests().shell(

@@ -62,18 +62,26 @@ struct EraseSubcommand: AsyncParsableCommand {
         if reports.count < ids.count { throw ExitCode(ExitStatus.failure) }
     }
 
+    private func erasable(
+        in namespace: String, _ cluster: MemoryClient
+    ) async throws -> (ids: [String], warnings: [String]) {
+        let lists = try await cluster.onEachShard(within: namespace) { try await $0.erasable(in: namespace) }
+        func all(_ key: String) -> Set<String> { Set(lists.flatMap { $0.texts(key) }) }
+        let ids = all("ids").subtracting(all("moved"))
+        let moved = all("moved").map { "not erased: \($0), which was moved out of \(namespace)" }
+        let derived = all("derived").subtracting(ids).map {
+            "not erased: \($0), which was derived from an erased memory"
+        }
+        return (ids.sorted(), (moved + derived).sorted() + lists.compactMap { $0["warning"]?.stringValue })
+    }
+
     /// Each erasure but a shard's last announces another, so that the nodes rewrite their files once.
     private func erase(_ namespace: String, in cluster: MemoryClient) async throws {
-        func erasable() async throws -> (ids: [String], moved: [String]) {
-            let lists = try await cluster.onEachShard(within: namespace) { try await $0.erasable(in: namespace) }
-            let moved = Set(lists.flatMap { $0.texts("moved") })
-            return (Set(lists.flatMap { $0.texts("ids") }).subtracting(moved).sorted(), moved.sorted())
-        }
         if !erasure.yes {
-            let count = try await erasable().ids.count
+            let count = try await erasable(in: namespace, cluster).ids.count
             try erasure.ask("Erase \(count) memories and requests, and all records, in \(namespace) and below it?")
         }
-        let (ids, moved) = try await erasable()
+        let (ids, warnings) = try await erasable(in: namespace, cluster)
         let labels = namespace.unicodeScalars.split(separator: "/").map(String.init)
         var reports: [ErasureReport] = []
         let progress = ProgressLine()
@@ -102,7 +110,7 @@ struct EraseSubcommand: AsyncParsableCommand {
             Console.error("note: the erasure of \(namespace) is incomplete; run this command again")
             throw error
         }
-        for id in moved { Console.error("warning: not erased: \(id), which was moved out of \(namespace)") }
+        for warning in warnings { MemoryOutput.warn(warning) }
         let records = reports.map { $0.document.integer("records") }.reduce(0, +)
         let subject = "\(namespace) (\(ids.count) memories and requests, \(records) live records)"
         try await erasure.follow(reports, cluster, as: subject)

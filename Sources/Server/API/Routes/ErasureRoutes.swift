@@ -24,7 +24,7 @@ enum ErasureRoutes {
         Route(
             "GET", "/api/v2/erasable", .admin, listErasable, id: "listErasable", tag: .lifecycle,
             summary: "List the ids that can be erased in a namespace and below it", query: ["namespace": .text],
-            responses: [200: ["ids": .texts, "moved": .texts.described("The memories that are now elsewhere.")]]),
+            responses: [200: Shapes.erasable]),
         Route(
             "GET", "/api/v2/erasures", .admin, list, id: "listErasures", tag: .lifecycle,
             summary: "List the most recent erasures with their progress",
@@ -80,7 +80,11 @@ enum ErasureRoutes {
     private static func listErasable(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields(query: ["namespace"])
         let found = try await call.operations.erasableIDs(in: call.query.text("namespace") ?? "", call.caller)
-        return found.response(200, ["ids": .strings(found.value.ids), "moved": .strings(found.value.moved)])
+        let value = found.value
+        let lists: JSONValue = [
+            "ids": .strings(value.ids), "moved": .strings(value.moved), "derived": .strings(value.derived),
+        ]
+        return found.response(200, lists.adding("warning", value.warning.map(JSONValue.string)))
     }
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
@@ -140,6 +144,11 @@ private enum Shapes {
         "records?": .count.described("From eraseRecords: the number of live records that were selected."),
         "similar_spaces?": Shape.list(.texts).described("Up to 10 spaces with a similar name, not erased."),
     ]).named("Erasure")
+
+    static let erasable: Shape = [
+        "ids": .texts, "moved": .texts.described("The memories that are now in another namespace."),
+        "derived": .texts.described("Other memories that were made from them."), "warning?": .text,
+    ]
 
     static let more = Shape.flag.described(
         "Another erasure follows, so the members wait before they rewrite their files.")

@@ -15,16 +15,22 @@ struct DerivedCall: ShardCall {
 
 extension MemoryOperations {
     /// - Returns: The ids, and a warning that names the shards which did not answer.
-    func derivedIDs(from id: String, _ caller: Caller) async throws(OperationError) -> (ids: [String], warning: String?)
-    {
-        let shards = caller.routing.confinedShard == nil ? service.fleet()?.shards ?? [] : []
+    func derivedIDs(
+        from ids: [String], _ caller: Caller
+    ) async throws(OperationError) -> (ids: [String], warning: String?) {
+        // The scan covers all shards, and ends if the client leaves, so that a retry does not run beside it.
+        var searcher = caller.detached
+        searcher.client = caller.client
+        let shards = service.fleet()?.shards ?? []
         let others = shards.map(\.name).filter { $0 != shardName }
         var sender = Caller.fleet
         sender.routing.skipsDownShards = true
-        var (hasText, askedCount) = ([id: false], 0)
+        let given = Set(ids)
+        var hasText = Dictionary(uniqueKeysWithValues: given.map { ($0, false) })
+        var askedCount = 0
         var silent = Set<String>()
         repeat {
-            hasText.merge(try await DerivedCall(ids: hasText.keys.sorted()).run(on: self, as: caller)) { $0 || $1 }
+            hasText.merge(try await DerivedCall(ids: hasText.keys.sorted()).run(on: self, as: searcher)) { $0 || $1 }
             askedCount = hasText.count
             let call = DerivedCall(ids: hasText.keys.sorted())
             let calls = Dictionary(uniqueKeysWithValues: others.filter { !silent.contains($0) }.map { ($0, call) })
@@ -38,6 +44,6 @@ extension MemoryOperations {
         let warning =
             "the list of derived memories may be incomplete, because \(silent.sorted().joined(separator: ", ")) "
             + "could not be asked; erase the memory again when every shard answers and is upgraded"
-        return (hasText.filter { $0.value && $0.key != id }.keys.sorted(), silent.isEmpty ? nil : warning)
+        return (hasText.filter { $0.value && !given.contains($0.key) }.keys.sorted(), silent.isEmpty ? nil : warning)
     }
 }

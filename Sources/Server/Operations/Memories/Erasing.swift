@@ -69,8 +69,10 @@ extension MemoryOperations {
             throw OperationError(.service(.outcomeUnknown(reason: reason)))
         }
         let found = try await waitForErasure(of: command.id, committed, milliseconds: waitMilliseconds, caller)
+        // The search scans the store. For a series, `erasableIDs` does that once.
+        if hasMore { return found }
         var progress = found.value
-        let (derived, warning) = try await derivedIDs(from: command.id, caller.detached)
+        let (derived, warning) = try await derivedIDs(from: [command.id], caller)
         progress.warning = warning
         progress.derived = try await read("parts", caller.detached) { reader throws(StoreError) -> [String] in
             guard let part else { return derived }

@@ -1,12 +1,22 @@
+/// The memories and approval requests of a subtree, and the other memories that may have their texts.
+public struct ErasableIDs: Sendable {
+    public var ids: [String]
+    /// The memories that were in the subtree, and are now in another namespace.
+    public var moved: [String]
+    public var derived: [String]
+    /// Names the shards that `derived` does not cover.
+    public var warning: String?
+}
+
 /// What a client needs to erase a subtree one id at a time, with a single rewrite of each node's files.
 extension MemoryOperations {
     /// The store remembers no more erasures than this.
     private static let erasableMax = 100_000
 
-    /// Returns the ids that can be erased in a namespace and below it, and those of the memories that have left it.
+    /// Returns the ids that can be erased in a namespace and below it.
     public func erasableIDs(
         in namespace: String, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<(ids: [String], moved: [String])> {
+    ) async throws(OperationError) -> Stamped<ErasableIDs> {
         try await authorizeErasure(caller)
         try check(Validation.namespace(namespace))
         try requireOnlyShard(within: .subtree(namespace), caller)
@@ -18,7 +28,8 @@ extension MemoryOperations {
             throw .invalid("the namespace has more than \(Self.erasableMax) memories; erase those below it one by one")
         }
         try refusePattern(namespace, found: value.ids.count)
-        return found.with(value)
+        let (derived, warning) = try await derivedIDs(from: value.ids, caller)
+        return found.with(ErasableIDs(ids: value.ids, moved: value.moved, derived: derived, warning: warning))
     }
 
     /// Tells the members whether to wait for more erasures before they rewrite their files.
