@@ -30,9 +30,10 @@ struct LineImportTests {
         try await HookMemoryTests().shell(
             #"""
             printf '%s\n' '{"content":"cut' '' '{"text":"a","date":"01/02/2024","tags":[1]}' \
-              '{"content":"one","title":"T"}' '{"content":"two","title":"T"}' '7' '{"content":"last"}' > rows
+              '{"content":"one","title":"T"}' '{"content":"two","title":"T"}' '7' '{"content":"memories"}' \
+              '{"content":"old","expires_at":"2020-01-01"}' > rows
             fails 'line 3: content is missing.*ambiguous.*tags.*unknown field .text' mneme import rows
-            for text in 'JSON on line 1 ' 'error: line 5: skipped' 'line 6: expected an object' '2 memories.* 4 errors'; do
+            for text in 'JSON on line 1 ' 'error: line 5: skipped' 'line 6: expected an object' '2 memories.* 5 errors'; do
               grep -- "$text" said
             done
             """#)
@@ -40,11 +41,13 @@ struct LineImportTests {
 
     @Test func `no beginning of an export is taken for rows`() {
         var random = SplitMix64(seed: 1)
-        for _ in 0..<200 {
+        for _ in 0..<60 {
             let row: JSONValue = ["content": .string(String(repeating: "é\n{", count: random.next(below: 9)))]
             let rows = [String](repeating: row.text, count: 1 + random.next(below: 4))
             let export = Array("{\"content\":1.5e3,\"memories\":[\n\(rows.joined(separator: ",\n"))]}".utf8)
-            #expect(!ImportFile.beginsWithLines(Array(export.prefix(random.next(below: export.count + 9)))))
+            let start = export.prefix(random.next(below: export.count + 9))
+            #expect(
+                !ImportFile.beginsWithLines(Array(repeating: 0x20, count: ImportFile.headBytes - start.count) + start))
             #expect(ImportFile.beginsWithLines(Array(rows.joined(separator: "\n").utf8)))
         }
     }

@@ -14,7 +14,7 @@ package enum ImportFile {
     case lines(RecordReader, progress: () -> (done: Int, total: Int))
 
     /// The beginning that decides the kind. It holds the largest valid row.
-    private static let headBytes = 1 << 20
+    static let headBytes = 1 << 20
     private static let databaseMagic = Array("SQLite format 3\0".utf8)
 
     /// The magic bytes of gzip, zip, xz, zstd and bzip2.
@@ -50,6 +50,7 @@ package enum ImportFile {
             throw ToolError("\(path) is compressed: unpack it first. For an export of conversations, use `mneme mine`")
         }
         let text = WrittenText.utf8(bytes)
+        if text.isEmpty { throw ToolError("\(path) is neither a database nor a JSON export: it is empty") }
         // An encrypted database looks like random bytes from the start, so it contains control characters.
         let isBinary = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
         if !isBinary, let line = firstInvalidLine(text) {
@@ -77,18 +78,16 @@ package enum ImportFile {
             let value = try JSONValue.parse(text)
             return value["memories"] == nil && value["content"] != nil
         } catch {
-            if error.kind == .unexpectedEnd || text.contains(0) { return false }
-            let first = text.first { $0 > 0x20 }
-            if first == UInt8(ascii: "[") || text.contains(#""memories""#.utf8) && !isRow(firstLineOf: text) {
-                return false
-            }
-            return first == UInt8(ascii: "{") || text.contains("\n{".utf8)
+            if error.kind == .unexpectedEnd, head.count == headBytes { return false }
+            // The file is no valid export. Its text before the second row decides which errors describe it best.
+            let start = text.drop { $0 <= 0x20 }
+            let first = start[..<(start.firstRange(of: "\n{".utf8)?.lowerBound ?? start.endIndex)]
+            if start.first == UInt8(ascii: "[") || first.contains(0) { return false }
+            let fields = first[..<(first.firstRange(of: #""content""#.utf8)?.lowerBound ?? first.endIndex)]
+            if fields.contains(#""memories""#.utf8) { return false }
+            return error.kind == .trailingCharacters
+                ? start.first == UInt8(ascii: "{") : first.count < start.count && start.contains(#""content""#.utf8)
         }
-    }
-
-    private static func isRow(firstLineOf text: [UInt8]) -> Bool {
-        let line = text.drop { $0 <= 0x20 }.prefix { $0 != 0x0A }
-        do { return try JSONValue.parse(Array(line))["memories"] == nil } catch { return false }
     }
 
     private static func lines(of file: FileHandle, after head: [UInt8], path: String) throws(ToolError) -> ImportFile {

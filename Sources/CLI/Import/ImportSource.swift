@@ -61,6 +61,9 @@ struct JSONImportSource: ImportSource {
         if memories.first?["mapping"] != nil || memories.first?["chat_messages"] != nil {
             throw ToolError("\(path) holds conversations, not memories: import it with `mneme mine`")
         }
+        if value.arrayValue?.first?["content"] != nil, memories.allSatisfy({ $0["id"] == nil }) {
+            throw ToolError("\(path) is an array of rows without an `id`: convert it to JSON Lines with `jq -c '.[]'`")
+        }
         if let version = value["format_version"]?.integerValue, version > Self.formatVersionMax {
             throw ToolError("\(path) has format_version \(version): import it with the build that exported it")
         }

@@ -63,6 +63,8 @@ package struct RecordReader {
             switch chunk[offset] {
             case 0x0A: line += 1
             case 0x20, 0x09, 0x0D, UInt8(ascii: ","): break
+            // Joined files may each have a byte-order mark.
+            case 0xEF, 0xBB, 0xBF: break
             case UInt8(ascii: "[") where !isInArray, UInt8(ascii: "]") where isInArray: isInArray.toggle()
             default: return true
             }

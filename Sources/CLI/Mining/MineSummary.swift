@@ -20,7 +20,7 @@ package struct MineSummary {
     /// The paths of the stored notes whose files are gone or empty.
     var gone: [String] = []
     /// Whether those notes are archived, or would be if this were no dry run.
-    var isPruned = false
+    var shouldPrune = false
     /// The archived parts that have `ClientText`.
     var replaced = 0
     /// The memories of a dry run.
@@ -69,7 +69,7 @@ package struct MineSummary {
         if !gone.isEmpty {
             let advice = errors > 0 ? "nothing is pruned after an error" : "--prune archives them"
             let outcome = isDryRun ? "they would be archived" : "memories archived: \(pruned)"
-            lines.append("Notes whose files are gone or empty: \(gone.count) (\(isPruned ? outcome : advice))")
+            lines.append("Notes whose files are gone or empty: \(gone.count) (\(shouldPrune ? outcome : advice))")
             lines += gone.map { "  " + $0 }
         }
         if edited > 0 { lines.append("Memories that were edited after their import, and keep their text: \(edited)") }

@@ -340,7 +340,7 @@ package final class Miner {
             old.origin != metadata.string("mined_id")
             || ["mined_title", "mined_date"].contains { metadata[$0] != nil && metadata[$0] != old.noteFields[$0] }
         guard !options.isDryRun, isChanged || isRaised || isRelabeled else {
-            summary.unchanged += 1
+            if isChanged { summary.updated += 1 } else { summary.unchanged += 1 }
             return old
         }
         let store = try await connected().store

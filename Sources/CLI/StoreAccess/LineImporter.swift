@@ -78,9 +78,9 @@ package struct LineImporter {
         for note in result.notes {
             let row = note.split { "()".contains($0) }.compactMap { rows[$0] }.last
             let message = row.map { "line \($0.line): \(note)" } ?? note
-            // A derived title shows that the store has had the row's text. An expired row goes to the archive.
-            if row?.isNamed == true, onConflict == nil, !note.hasSuffix("in the archive") {
-                fail(message + ". Change its title and id, or give --on-conflict")
+            // A derived title shows that the store has had the row's text.
+            if row?.isNamed == true, onConflict == nil {
+                fail(message + ", with the same title or id. To keep both, change or remove the row's own")
             } else {
                 progress.note(message)
                 report.add(note: message)

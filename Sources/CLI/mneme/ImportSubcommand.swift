@@ -32,7 +32,9 @@ struct ImportSubcommand: AsyncParsableCommand {
     var namespace: String?
     @Option(
         name: .long,
-        help: "Which memory wins a conflict: newer (default), replace (the file's) or skip (the existing one).")
+        help: ArgumentHelp(
+            "Which memory wins a conflict: newer (default), replace (the file's) or "
+                + "skip (the existing one; default for JSON Lines)."))
     var onConflict: String?
     @Option(name: .customLong("agent-id"), help: "Agent to act as in namespaces that have a policy.")
     var agentID: String?

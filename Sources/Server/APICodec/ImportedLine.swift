@@ -1,7 +1,7 @@
 import JSON
 import Operations
 
-/// A line of JSON Lines as a memory. It needs only `content`, and has the defaults of `remember`.
+/// A line of JSON Lines as a memory. It needs only `content`.
 ///
 /// An import finds a memory by its title. So a derived title depends on the text, tags, metadata and date, and on
 /// nothing else. The id is random, because it outlasts an erasure and must not reveal the text.
@@ -10,7 +10,7 @@ package struct ImportedLine {
     package private(set) var problems: [String] = []
     /// The memory in the form of an export. It lacks the id and the namespace, unless the line has them.
     package private(set) var row = JSONObject()
-    /// Whether the line has a title or an id, which a memory with another text may have.
+    /// Whether the line gives its own title or id.
     package private(set) var isNamed = false
 
     package init(_ line: JSONValue, author: String, now: String) {
@@ -29,6 +29,9 @@ package struct ImportedLine {
         }
         if !given.contains(where: { $0.key == "content" }) { problems.insert("content is missing or empty", at: 0) }
         if row["date"] != nil, row["created_at"] != nil { problems.append("give date or created_at, not both") }
+        if let expiry = row["expires_at"]?.stringValue, Timestamp.parse(expiry) ?? .max <= Timestamp.parse(now) ?? 0 {
+            problems.append("expires_at is in the past")
+        }
         isNamed = row["title"] != nil || row["id"] != nil
         if problems.isEmpty { addDefaults(author: author, now: now) }
     }
@@ -45,10 +48,11 @@ package struct ImportedLine {
         case "date", "created_at", "updated_at", "expires_at", "last_accessed_at":
             guard let time = WrittenTime(value.stringValue ?? value.text) else {
                 return
-                    "\(key) \(Validation.shortened(value.text)) is no time, or is ambiguous: write \(WrittenTime.forms)"
+                    "\(key) \(Validation.shortened(value.text)) is not a date, or is ambiguous: write YYYY-MM-DD"
             }
             row[key] = .string(time.text)
         case "tags":
+            if value.stringValue?.hasPrefix("[") == true { return "tags is an array inside a text: write a,b instead" }
             let listed = value.stringValue?.split(separator: ",").map { WrittenText.trimmed(String($0)) }
             let tags = if let listed { listed.filter { !$0.isEmpty } } else { try fields.texts(key) }
             row[key] = .strings(tags)

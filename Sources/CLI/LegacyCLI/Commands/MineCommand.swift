@@ -70,6 +70,10 @@ extension MineSummary {
             lines += planned.map {
                 "  \($0.string("title")) (\($0.integer("messages")) msgs, \($0.integer("content_length")) bytes)"
             }
+            if call.flag("prune") {
+                json = json.adding("would_update", .count(updated))
+                lines.append("Memories whose text would be updated: \(updated)")
+            }
         } else {
             let counts = [
                 "imported": imported, "skipped": skippedCount, "created": created, "updated": updated,

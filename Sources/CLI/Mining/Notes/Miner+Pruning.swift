@@ -7,7 +7,7 @@ extension Miner {
     func prune(_ paths: [String], in namespace: MinedNamespace) async throws {
         let folders = paths.filter(Files.isDirectory).compactMap(Files.real).map { $0 == "/" ? $0 : $0 + "/" }
         // A note that could not be stored may be the new place of one that is gone.
-        summary.isPruned = options.prunes && summary.errors == 0
+        summary.shouldPrune = options.prunes && summary.errors == 0
         for (id, parts) in namespace.unseenNotes {
             guard let location = noteIDs.location(of: id) else { continue }
             // Any other error, such as a denied access, does not show that the file is gone.
@@ -16,7 +16,7 @@ extension Miner {
             summary.edited += parts.count(where: \.isEdited)
             if parts.allSatisfy(\.isEdited) { continue }
             summary.gone.append(location)
-            for part in parts where summary.isPruned && !part.isEdited {
+            for part in parts where summary.shouldPrune && !part.isEdited {
                 summary.pruned += try await archive(part, because: "its note is gone or empty")
             }
         }

@@ -29,12 +29,13 @@ extension Conversation {
         }
         self.init(.markdown)
         add(text, by: nil)
-        var lines = (messages.first?.text ?? "").split(separator: "\n", maxSplits: 200).map {
-            WrittenText.trimmed(String($0))
-        }[...]
+        let rawLines = (messages.first?.text ?? "").split(separator: "\n", maxSplits: 200)
+        var lines = rawLines.map { WrittenText.trimmed(String($0)) }[...]
         var fields: [String: String] = [:]
         if lines.first == "---", let end = lines.dropFirst().firstIndex(of: "---") {
-            for line in lines[..<end] {
+            // A deeper line belongs to another field.
+            let indentation = rawLines[1].prefix(while: \.isWhitespace).count
+            for line in rawLines[..<end] where line.prefix(while: \.isWhitespace).count <= indentation {
                 let pair = line.split(separator: ":", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
                 guard pair.count == 2, fields[pair[0].lowercased()] == nil else { continue }
                 let isQuoted = ["\"", "'"].contains { pair[1].hasPrefix($0) && pair[1].hasSuffix($0) }
@@ -46,13 +47,16 @@ extension Conversation {
         id = ids.id(of: file.location)
         name = fields["title"] ?? heading ?? file.stem
         let head = lines.prefix(Self.headLinesMax).prefix { !$0.hasPrefix("```") && !$0.hasPrefix("~~~") }
-        let written = [fields["created"], fields["date"], head.lazy.compactMap(Self.date(inLine:)).first]
-            .compactMap { $0?.prefix { $0 != "#" }.filter { !"\"'".contains($0) } }
-        let dates = written.map { String($0) } + (file.stem.contains("-") ? [file.stem] : [])
+        let named = file.stem.contains("-") ? [file.stem, String(file.stem.prefix(10))] : []
+        let candidates = [
+            fields["created"], fields["date"], named.first { $0.contains("-") && WrittenTime($0) != nil },
+            head.lazy.compactMap(Self.date(inLine:)).first,
+        ]
+        let dates: [String] = candidates.compactMap { $0?.prefix { $0 != "#" }.filter { !"\"'".contains($0) } }
         let date = dates.lazy.compactMap { WrittenTime($0)?.instant }.first
         note = Note(
             path: file.path, checkout: ids.checkout(of: file.location), date: date,
-            unreadableDate: date == nil ? dates.prefix(written.count).first { $0.contains(where: \.isNumber) } : nil)
+            unreadableDate: date == nil ? dates.first { $0.contains(where: \.isNumber) } : nil)
         createdAt = date ?? file.time
     }
 
@@ -70,7 +74,7 @@ extension Conversation {
         let part = metadata.integer("mined_part")
         let suffix = title.dropFirst(own.count)
         let isCurrent =
-            title.hasPrefix(own) && (suffix.isEmpty || suffix.wholeMatch(of: /(?: \((?:part )?\d+\))+/) != nil)
+            title.hasPrefix(own) && (suffix.isEmpty || suffix.wholeMatch(of: /(?: \((?:part )?\d{1,3}\))+/) != nil)
         let present = isCurrent ? title : part == 1 ? own : "\(own) (part \(part))"
         // Every checkout has its own file times, so those count only for a new text.
         let date = isChanged ? createdAt : note.date
