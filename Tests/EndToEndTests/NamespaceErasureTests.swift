@@ -21,12 +21,12 @@ struct NamespaceErasureTests {
             fails 'needs --yes' mneme erase --namespace users/ann < /dev/null
             fails pattern mneme erase --namespace 'users/*' --yes
             grep -rq quokka ~/n1
-            generation() { tr -dc 0-9 < ~/n1/store/CURRENT; }
+            generation() { ls ~/n1/store | sed -n s/^generation-//p; }
             before=$(generation)
             echo y | says '^erased: users/ann (107 memories and requests, 2 live' mneme erase --namespace users/ann
             [ "$(grep -E 'not erased|warning' said | grep -Eo '[0-9a-f-]{36}|space')" = $(holder moved) ]
             lacks uokka ~/n1
-            [ $((10#$(generation) - 10#$before)) = 1 ]
+            [ $(($(generation) - $before)) = 1 ]
             mneme list --json | jq -e '[.memories[].content] | sort == ["moved", "neighbour"]'
             """#)
     }
@@ -39,6 +39,27 @@ struct NamespaceErasureTests {
             says 'not erased: .* derived' mneme erase --namespace users/ann --yes
             grep $(holder quokka) said
             """)
+    }
+
+    @Test func `in a fleet, a memory that has left stays, and a former shard loses the labels`() async throws {
+        // Tier: push
+        try await ProcessFixture.run { fixture in
+            for node in 1...2 { try await fixture.startNode(node) }
+            try await ShellScript.run(
+                """
+                export MNEME_ENDPOINTS=\(fixture.http(1))
+                mneme fleet add s2 \(fixture.http(2))
+                id=$(mneme remember -n org/ann note --json | jq -r .id)
+                mneme delete $id; mneme revert $id; mneme update $id -n org/team
+                mneme remember -n org/ann quokka
+                mneme records put org/ann/quokka key 1
+                mneme fleet move org --to s2
+                mneme erase --namespace org/ann --yes 2> said
+                grep "not erased: $id" said
+                mneme get $id
+                lacks uokka n1 n2
+                """, in: fixture.path)
+        }
     }
 
     @Test func `the files are rewritten although an announced erasure never comes`() async throws {

@@ -16,10 +16,17 @@ extension MemoryClient {
     package nonisolated func onEachShard<Value>(
         within namespace: String? = nil, _ body: (MemoryClient) async throws -> Value
     ) async throws -> [Value] {
-        guard let before = try await shards("namespace", namespace) else { return [try await body(self)] }
+        try await onShards(selectedBy: "namespace", namespace, body)
+    }
+
+    /// Runs `body` with a client of each shard that a query parameter selects, and fails if a subtree moves meanwhile.
+    package nonisolated func onShards<Value>(
+        selectedBy parameter: String, _ value: String?, _ body: (MemoryClient) async throws -> Value
+    ) async throws -> [Value] {
+        guard let before = try await shards(parameter, value) else { return [try await body(self)] }
         var values: [Value] = []
         for shard in before { values.append(try await body(confined(to: shard["name"]?.stringValue))) }
-        guard try await shards("namespace", namespace) == before else {
+        guard try await shards(parameter, value) == before else {
             throw ClientError.invalidRequest(
                 "a subtree moved to another shard while this command ran, so its result is incomplete; run it again")
         }

@@ -1,11 +1,26 @@
 /// The memories and approval requests of a subtree, and the other memories that may have their texts.
 public struct ErasableIDs: Sendable {
-    public var ids: [String]
+    public var ids: [String] = []
     /// The memories that were in the subtree, and are now in another namespace.
-    public var moved: [String]
-    public var derived: [String]
+    public var moved: [String] = []
+    public var derived: [String] = []
     /// Names the shards that `derived` does not cover.
     public var warning: String?
+}
+
+/// Returns the namespace of each of the memories that a shard has.
+struct LastNamespacesCall: ShardCall {
+    static let name = "last-namespaces"
+    var ids: [String]
+
+    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> [String: String] {
+        try await operations.barrier(.linearizable, caller)
+        return try await operations.read("last namespaces", caller) { reader throws(StoreError) in
+            var namespaces: [String: String] = [:]
+            for id in ids { namespaces[id] = try reader.lastNamespace(of: id) }
+            return namespaces
+        }.value
+    }
 }
 
 /// What a client needs to erase a subtree one id at a time, with a single rewrite of each node's files.
@@ -13,23 +28,44 @@ extension MemoryOperations {
     /// The store remembers no more erasures than this.
     private static let erasableMax = 100_000
 
-    /// Returns the ids that can be erased in a namespace and below it.
+    /// Returns the ids that can be erased in a namespace and below it. In a fleet, each shard lists its own.
     public func erasableIDs(
         in namespace: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ErasableIDs> {
         try await authorizeErasure(caller)
         try check(Validation.namespace(namespace))
-        try requireOnlyShard(within: .subtree(namespace), caller)
-        try await requireLevel(FeatureLevel.historyFixes, for: "erasing a namespace", caller)
-        let found = try await read("erasable", caller) { reader throws(StoreError) in
-            try reader.erasableIDs(in: namespace, limit: Self.erasableMax)
+        try requireOnlyShard(caller)
+        // An older member would rewrite its files after each erasure.
+        try await requireLevel(FeatureLevel.mergeFixes, for: "erasing a namespace", caller)
+        let named = try await read("erasable", caller) { reader throws(StoreError) in
+            try reader.ids(namedIn: namespace, limit: Self.erasableMax + 1)
         }
-        guard let value = found.value else {
+        guard named.value.count <= Self.erasableMax else {
             throw .invalid("the namespace has more than \(Self.erasableMax) memories; erase those below it one by one")
         }
-        try refusePattern(namespace, found: value.ids.count)
-        let (derived, warning) = try await derivedIDs(from: value.ids, caller)
-        return found.with(ErasableIDs(ids: value.ids, moved: value.moved, derived: derived, warning: warning))
+        try refusePattern(namespace, found: named.value.count)
+        let here = try await LastNamespacesCall(ids: named.value).run(on: self, as: caller)
+        let elsewhere = try await namespacesOnOtherShards(of: named.value.filter { here[$0] == nil })
+        var found = ErasableIDs()
+        let prefix = ComposedText.of(namespace + "/").utf8
+        for id in named.value {
+            if let last = here[id] ?? elsewhere[id], !ComposedText.of(last + "/").utf8.starts(with: prefix) {
+                found.moved.append(id)
+            } else if elsewhere[id] == nil {
+                found.ids.append(id)
+            }
+        }
+        if !found.ids.isEmpty { (found.derived, found.warning) = try await derivedIDs(from: found.ids, caller) }
+        return named.with(found)
+    }
+
+    /// The audit log stays behind when a memory moves, so only its present shard knows whose memory it is.
+    private func namespacesOnOtherShards(of ids: [String]) async throws(OperationError) -> [String: String] {
+        var namespaces: [String: String] = [:]
+        for shard in ids.isEmpty ? [] : service.fleet()?.otherShardNames ?? [] {
+            namespaces.merge(try await ask(shard, LastNamespacesCall(ids: ids), as: .fleet)) { first, _ in first }
+        }
+        return namespaces
     }
 
     /// Tells the members whether to wait for more erasures before they rewrite their files.

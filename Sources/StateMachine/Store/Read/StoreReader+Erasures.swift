@@ -30,46 +30,26 @@ extension StoreReader {
         try scrubReport(of: ReportScrubCommand.erasureSeries).finished > 0
     }
 
-    /// Returns the ids of the live, archived and removed memories and of the approval requests in a subtree.
-    /// - Returns: Also the memories that were there and are now elsewhere. Nil if there are more than `limit` in all.
-    public func erasableIDs(in root: String, limit: Int) throws(StoreError) -> (ids: [String], moved: [String])? {
-        func kinds(_ kinds: ChangeKind...) -> String { kinds.map { "\($0.rawValue)" }.joined(separator: ", ") }
+    /// Returns the ids of the approval requests in a subtree, and of the memories that are or were there.
+    public func ids(namedIn root: String, limit: Int) throws(StoreError) -> [String] {
+        let kinds = [ChangeKind.stored, .deleted, .expired, .purged].map { "\($0.rawValue)" }.joined(separator: ", ")
         let inside = "(namespace = ?1 OR namespace >= ?1 || '/' AND namespace < ?1 || '0')"
         let sql = """
-            SELECT id, max(is_here) FROM (
-                SELECT id, 1 AS is_here FROM memories WHERE \(inside)
-                UNION ALL SELECT id, 1 FROM archive WHERE \(inside)
-                UNION ALL SELECT id, 1 FROM pending WHERE \(inside)
-                UNION ALL SELECT id, kind <> \(kinds(.stored)) FROM changes
-                    WHERE \(inside) AND kind IN (\(kinds(.stored, .deleted, .expired, .purged)))
-            ) GROUP BY id LIMIT ?2
+            SELECT id FROM memories WHERE \(inside) UNION SELECT id FROM archive WHERE \(inside)
+            UNION SELECT id FROM pending WHERE \(inside)
+            UNION SELECT id FROM changes WHERE \(inside) AND kind IN (\(kinds)) LIMIT ?2
             """
-        let placeSQL = """
-            SELECT namespace FROM memories WHERE \(ApplyStatements.exactID)
-            UNION ALL SELECT namespace FROM archive WHERE id = ?1
-            UNION ALL SELECT namespace FROM (
-                SELECT kind, namespace FROM changes WHERE id = ?1 AND kind IN (\(kinds(.deleted, .expired, .erased)))
-                ORDER BY number DESC LIMIT 1
-            ) WHERE kind <> \(kinds(.erased)) AND namespace IS NOT NULL
-            """
-        var candidates: [(id: String, isHere: Bool)] = []
+        var ids: [String] = []
         for spelling in ComposedText.variants(of: root) {
-            candidates += try database.rows(sql, [.text(spelling), .count(limit + 1)]) {
-                ($0.text(0), $0.int64(1) == 1)
-            }
+            ids += try database.rows(sql, [.text(spelling), .count(limit)]) { $0.text(0) }
         }
-        guard candidates.count <= limit else { return nil }
-        let prefix = ComposedText.of(root + "/")
-        var found = (ids: [String](), moved: [String]())
-        for (id, isHere) in candidates {
-            let place = try database.row(placeSQL, [.text(id)]) { $0.text(0) }
-            if let place, !ComposedText.of(place + "/").utf8.starts(with: prefix.utf8) {
-                found.moved.append(id)
-            } else if isHere {
-                found.ids.append(id)
-            }
-        }
-        return found
+        return ids
+    }
+
+    /// Returns the namespace of a memory's last version, or nil if this store has no text of it.
+    public func lastNamespace(of id: String) throws(StoreError) -> String? {
+        if let last = try history(of: id, before: nil, limit: 1)?.versions.first { return last.memory.namespace }
+        return try database.archivedVersion(of: id).flatMap { canSee($0) ? $0.namespace : nil }
     }
 
     /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
