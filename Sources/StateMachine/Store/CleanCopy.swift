@@ -16,17 +16,23 @@ struct CleanCopy {
         // FTS5 creates the tables behind its virtual table itself.
         let objects = try source.rows(
             """
-            SELECT name, sql, type = 'table' FROM sqlite_master
+            SELECT name, sql, type = 'table', type = 'index' AND tbl_name IN ('memories', 'changes', 'passages')
+            FROM sqlite_master
             WHERE sql NOT NULL AND name NOT GLOB '\(Self.textIndex)_*' ORDER BY rowid
             """, []
-        ) { (name: $0.text(0), definition: $0.text(1), isTable: $0.int64(2) == 1) }
+        ) { (name: $0.text(0), definition: $0.text(1), isTable: $0.int64(2) == 1, isDeferred: $0.int64(3) == 1) }
         try target.execute("PRAGMA page_size = \(Schema.pageBytes)")
         try target.execute("BEGIN")
-        for object in objects { try target.execute(object.definition) }
+        for object in objects where !object.isDeferred { try target.execute(object.definition) }
         // The new index will be complete, so its journal starts empty.
         if try Meta.read(source).has(.externalVectors) { try target.execute(TextIndexChanges.journalDefinition) }
         for table in objects where table.isTable && table.name != Self.textIndex { try copyRows(table.name, check) }
         try source.execute("COMMIT")
+        // Sorting an index's keys takes a third of the time of inserting them, but holds them in memory. These are short.
+        for index in objects where index.isDeferred {
+            try check()
+            try target.execute(index.definition)
+        }
         try buildTextIndex(check)
         try target.execute("COMMIT")
         try target.execute("PRAGMA journal_mode = WAL")
