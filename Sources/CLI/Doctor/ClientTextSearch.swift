@@ -22,10 +22,8 @@ struct ClientTextSearch {
     init(in client: StoreClient, limit: Int) async throws {
         self.client = client
         self.limit = limit
-        for source in ClientText.sources {
-            let filter: JSONValue = ["mined_from": .string(source)]
-            try await client.forEachRow("/api/v1/memories", "memories", [("filter", filter.text)]) { found.add($0) }
-        }
+        let filter: JSONValue = ["mined_from": ["$in": .strings(ClientText.sources)]]
+        try await client.forEachRow("/api/v1/memories", "memories", [("filter", filter.text)]) { found.add($0) }
         try await addArchived()
         do { try await addDeleted() } catch { try note(refusal: error) }
     }

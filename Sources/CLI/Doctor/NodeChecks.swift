@@ -96,6 +96,12 @@ enum NodeChecks {
         return .ok(.node, "\(report.role) at index \(report.appliedIndex), up for \(uptime)")
     }
 
+    /// Measuring a database's contents reads all of it, so a large one is measured only if its disk needs attention.
+    static func needsContents(_ storage: JSONValue?) -> Bool {
+        let bytes = storage?["parts"]?["database"]?["bytes"]?.integerValue ?? 0
+        return bytes <= 256 << 20 || disk(storage, nil, isStalled: false).contains { $0.level != .ok }
+    }
+
     private static func disk(_ storage: JSONValue?, _ contents: DatabaseContents?, isStalled: Bool) -> [Finding] {
         guard let storage, let free = storage["free_bytes"]?.integerValue else { return [] }
         func bounded(_ value: Int?) -> Int { min(max(0, value ?? 0), 1 << 60) }

@@ -55,6 +55,7 @@ struct NodeProbe: Sendable {
                 // Without a usable response, the findings come from the status.
                 if check.response.status == 200 { probe.model = try? JSONValue.parse(check.response.bodyBytes) }
             }
+            guard NodeChecks.needsContents(report.document["storage"]) else { return probe }
             // A large database may take too long to measure, which says nothing about the node's health.
             probe.contents = try? await contents(index, client)
             return probe

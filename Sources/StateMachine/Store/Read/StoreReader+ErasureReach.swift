@@ -11,7 +11,7 @@ extension StoreReader {
         var children = try derivations()
         var (waiting, seen) = (ids, Set(ids))
         while let parent = waiting.popLast() {
-            var found = children.removeValue(forKey: parent) ?? []
+            var found = try (children.removeValue(forKey: parent) ?? []) + summaries(replacing: parent)
             // An earlier text is archived under the id with a suffix, and may have been restored under it.
             if parent.utf8.count == 36 { found += try knownIDs(withPrefix: parent + "-") }
             waiting += found.filter { seen.insert($0).inserted }
@@ -36,6 +36,24 @@ extension StoreReader {
         return visible
     }
 
+    /// A purged summary names nothing, but its entry in the audit log stores one memory and deletes the sources.
+    private func summaries(replacing id: String) throws(StoreError) -> [String] {
+        let entry = "(source.number >> \(Change.sequenceBits))"
+        return try database.rows(
+            """
+            SELECT max(iif(other.kind = ?1, other.id, NULL)) FROM changes source CROSS JOIN changes other
+            WHERE source.id = ?4 AND source.kind = ?2 AND coalesce(other.origin, ?3) = ?3
+            AND other.number >= \(entry) << \(Change.sequenceBits)
+            AND other.number < (\(entry) + 1) << \(Change.sequenceBits)
+            GROUP BY source.number HAVING sum(other.kind = ?1) = 1 AND sum(other.kind = ?2) > 0
+            """,
+            [
+                .count(Int(ChangeKind.stored.rawValue)), .count(Int(ChangeKind.deleted.rawValue)),
+                .text(Change.leftBehind), .text(id),
+            ]
+        ) { $0.text(0) }
+    }
+
     /// Maps each id to those derived from it. A summary names its sources only in its metadata, so this scans the tables.
     private func derivations() throws(StoreError) -> [String: [String]] {
         var children: [String: [String]] = [:]
@@ -51,20 +69,6 @@ extension StoreReader {
             UNION ALL SELECT id, other FROM changes WHERE kind = \(ChangeKind.unlinked.rawValue) AND detail IN \(relations)
             """, []
         ) { children[$0.text(1), default: []].append($0.text(0)) }
-        // A purged summary names nothing, but its entry in the audit log stores one memory and deletes the sources.
-        _ = try database.rows(
-            """
-            SELECT source.id, summary.id FROM (
-                SELECT min(number) AS first, max(number) AS last, max(iif(kind = ?1, id, NULL)) AS id FROM changes
-                WHERE kind IN (?1, ?2) AND coalesce(origin, ?3) = ?3 GROUP BY number >> \(Change.sequenceBits)
-                HAVING sum(kind = ?1) = 1 AND sum(kind = ?2) > 0
-            ) summary JOIN changes source ON source.number BETWEEN first AND last AND source.kind = ?2
-            """,
-            [
-                .count(Int(ChangeKind.stored.rawValue)), .count(Int(ChangeKind.deleted.rawValue)),
-                .text(Change.leftBehind),
-            ]
-        ) { children[$0.text(0), default: []].append($0.text(1)) }
         for table in ["memories", "archive"] {
             _ = try database.rows("SELECT id, metadata FROM \(table) WHERE instr(metadata, 'derived_from')", []) {
                 add($0.text(0), metadata: $0.text(1))

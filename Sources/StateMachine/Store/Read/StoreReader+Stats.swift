@@ -12,22 +12,19 @@ extension StoreReader {
             var parts = QueryParts()
             parts.requireVisible(from: visibilityScope)
             let table = try restrictToFewRows(&parts) ?? "memories"
+            // Grouping by the tier too would sort all rows.
+            let sums = Tier.allCases.dropLast().map { "sum(tier = \($0.rawValue))" }.joined(separator: ", ")
             let statement = try database.statement(
-                "SELECT namespace, tier, count(*) FROM \(table) \(parts.whereClause) GROUP BY 1, 2 ORDER BY 1")
+                "SELECT namespace, count(*), \(sums) FROM \(table) \(parts.whereClause) GROUP BY 1 ORDER BY 1")
             defer { statement.reset() }
             try statement.bind(parts.arguments)
             while try statement.step() {
-                let namespace = statement.text(0)
-                let count = Int(statement.int64(2))
-                if let last = namespaces.indices.last, namespaces[last].namespace.hasSameBytes(as: namespace) {
-                    namespaces[last].count += count
-                } else {
-                    namespaces.append(StoreStats.NamespaceCount(namespace: namespace, count: count))
-                }
-                let tier = Int(statement.int64(1))
-                if tierCounts.indices.contains(tier) { tierCounts[tier] += count }
+                let count = Int(statement.int64(1))
+                namespaces.append(StoreStats.NamespaceCount(namespace: statement.text(0), count: count))
+                for tier in tierCounts.indices.dropLast() { tierCounts[tier] += Int(statement.int64(Int32(2 + tier))) }
                 total += count
             }
+            tierCounts[tierCounts.count - 1] = total - tierCounts.reduce(0, +)
         }
         let tiers = Tier.allCases.map { StoreStats.TierCount(tier: $0, count: tierCounts[Int($0.rawValue)]) }
         // Hide the file size from a key restricted to some namespaces, because it reveals how much others store.
