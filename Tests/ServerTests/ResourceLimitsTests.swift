@@ -44,8 +44,8 @@ import Testing
         let report = try report(membership: "4:memory:/docker/abc\n3:cpu,cpuacct:/docker/abc\n", files: files)
         #expect(report == ResourceReport(privateBytes: 450 << 20, memoryLimitBytes: 1 << 30, cpuLimit: 0.5))
         #expect(report.warning == nil)
-        #expect(report.warning(addingVectors: 70_000, dimension: 384) == nil)
-        #expect(report.warning(addingVectors: 70_000, dimension: 1_536)?.contains("524 MiB more") == true)
+        #expect(report.warning(addingVectors: 320_000, dimension: 384) == nil)
+        #expect(report.warning(addingVectors: 320_000, dimension: 1_536)?.contains("523 MiB more") == true)
     }
 
     @Test func `without limits, the machine's memory and cores count`() throws {

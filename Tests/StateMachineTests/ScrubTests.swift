@@ -168,11 +168,11 @@ import VectorIndex
         try erase(in: test)
         #expect(test.store.index.vectorIndexes.first?.slotCount == 3)
         #expect(try test.store.rewriteDatabase())
-        test.store.waitForVectors { _ in test.store.index.state.withLock { $0.models[0].rebuildRequests == 0 } }
         test.store.close()
         let directory = test.directory.path + "/generation-2"
         let name = try #require(try test.store.files.names(in: directory).first { $0.hasSuffix(".hnsw") })
-        #expect(try VectorIndexFile.open("\(directory)/\(name)").index.slotCount == 2)
+        let saved = try VectorIndexFile.open("\(directory)/\(name)").index
+        #expect((0..<3).map { saved.vector(slot: $0)?.first == 0 } == [true, false, false])
     }
 
     @Test func `an id is erased a second time only if it has come back`() throws {

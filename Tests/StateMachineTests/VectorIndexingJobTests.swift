@@ -62,7 +62,7 @@ import struct RaftCore.SplitMix64
         let generation = try #require(
             FileManager.default.contentsOfDirectory(atPath: test.directory.path).first { $0.hasPrefix("generation-") })
         let directory = test.directory.path + "/" + generation
-        let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasPrefix("vectors-") }
+        let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasSuffix(".hnsw") }
         return directory + "/" + (try #require(names.count == 1 ? names.first : nil, "\(names)"))
     }
 
@@ -131,7 +131,9 @@ import struct RaftCore.SplitMix64
         #expect(test.store.vectorReport().vectors == 58)
     }
 
-    @Test func `an index file that is ahead of the store, corrupt or incompatible is not used`() throws {
+    @Test func `an index file that is ahead of the store is corrected, and a corrupt or incompatible one is not used`()
+        throws
+    {
         let test = try Self.store()
         try Self.fill(test, 0..<40)
         try test.reopen()
@@ -146,9 +148,12 @@ import struct RaftCore.SplitMix64
             return test.store.takeVectorWarning()
         }
         let ahead = try reopen {
-            try VectorIndexFile.open(file).index.save(to: file, coveredIndex: 1 << 40)
+            let index = try VectorIndexFile.open(file).index
+            try index.append(key: 8, vector: #require(index.vector(key: 9)))
+            index.remove(key: 10)
+            try index.save(to: file, coveredIndex: 1 << 40)
         }
-        #expect(ahead?.contains("the store is at 41") == true)
+        #expect(ahead == nil)
         let damaged = try reopen { try good.prefix(70_000).write(to: URL(fileURLWithPath: file)) }
         #expect(damaged?.contains("corrupt") == true)
         let other = try VectorIndex(parameters: VectorIndexParameters(dimension: 64))
@@ -157,6 +162,18 @@ import struct RaftCore.SplitMix64
         #expect(
             try reopen { try FileManager.default.removeItem(atPath: file) } == nil,
             "a missing file causes no warning, as on a first start")
+    }
+
+    @Test func `vectors whose file is damaged during use are loaded from the database again`() throws {
+        let test = try Self.store()
+        try Self.fill(test, 0..<40)
+        try test.reopen()
+        #expect(try truncate(Self.file(test) + ".floats", 100) == 0)
+        #expect(throws: StoreError.self) { try Self.nearest(test, 7) }
+        while try test.store.loadVectors() {}
+        #expect(test.store.takeVectorWarning()?.contains(".floats ends early") == true)
+        #expect(try Self.nearest(test, 7) == "m7")
+        #expect(try test.store.problems() == [])
     }
 
     @Test func `the index is compacted after deletions while writes and reads continue`() throws {

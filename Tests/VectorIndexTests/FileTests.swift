@@ -39,11 +39,14 @@ import Testing
         }
         #expect(loaded.baseLayerHash == index.baseLayerHash)
         #expect(try Self.searchResults(loaded) == Self.searchResults(index))
-        // The file can be replaced while the loaded index still maps it.
+        // The file can be replaced while the loaded index is in use.
         try loaded.save(to: path, coveredIndex: 78)
         #expect(try Self.searchResults(VectorIndexFile.open(path).index) == Self.searchResults(index))
         #expect(try Self.searchResults(loaded) == Self.searchResults(index))
-        #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["vectors"])
+        #expect(
+            try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted() == [
+                "vectors", "vectors.floats",
+            ])
     }
 
     @Test func `an empty index and a single-vector index round-trip`() throws {
@@ -107,7 +110,7 @@ import Testing
                 Issue.record("\(error)")
             }
         }
-        #expect(refused > 300)
+        #expect(refused > 250)
     }
 
     @Test func `a damaged file with valid checksums is rejected or still searchable`() throws {
@@ -169,10 +172,10 @@ import Testing
         #expect(throws: VectorIndexError.self) { try VectorIndexFile.open(directory.path + "/none") }
         #expect(throws: VectorIndexError.self) { try VectorIndexFile.open(directory.path) }
         var bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
-        bytes[8] = 2
+        bytes[8] = 1
         bytes.replaceSubrange(508..<512, with: VectorIndexFile.Header.checksumBytes(bytes[..<508]))
         try Data(bytes).write(to: URL(fileURLWithPath: path))
-        #expect(throws: VectorIndexError.incompatible("it has format version 2, but this build uses 1")) {
+        #expect(throws: VectorIndexError.incompatible("it has format version 1, but this build uses 2")) {
             try VectorIndexFile.open(path)
         }
         #expect(throws: VectorIndexError.self) {

@@ -22,7 +22,7 @@ public struct ResourceReport: Hashable, Sendable {
     /// Returns a warning if a further vector index would bring the node near its limit.
     public func warning(addingVectors count: Int, dimension: Int) -> String? {
         // See "Memory" in docs/internals/vector-index.md.
-        let bytes = count * (5 * dimension + 170)
+        let bytes = count * (dimension + 180)
         guard isNearLimit(privateBytes + bytes) else { return nil }
         return "about \(count) vectors of this model need \(bytes >> 20) MiB more on every node, and \(use). "
             + "Raise the limit now, or choose a model with fewer dimensions"

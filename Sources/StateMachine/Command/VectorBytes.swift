@@ -46,10 +46,15 @@ public enum VectorBytes {
         guard count > 0 else { return [] }
         let dimension = bytes.count / 2 / count
         return (0..<count).map { vector in
-            (vector * dimension..<(vector + 1) * dimension).map { index in
-                let bits = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: 2 * index, as: UInt16.self))
-                let magnitude = Float(bitPattern: UInt32(bits & 0x7fff) << 13) * halfScale
-                return bits & 0x8000 == 0 ? magnitude : -magnitude
+            // The compiler vectorizes this loop, but not a `map`.
+            [Float](unsafeUninitializedCapacity: dimension) { floats, filled in
+                let start = 2 * vector * dimension
+                for index in 0..<dimension {
+                    let half = bytes.loadUnaligned(fromByteOffset: start &+ 2 &* index, as: UInt16.self)
+                    let bits = UInt32(UInt16(littleEndian: half))
+                    floats[index] = Float(bitPattern: (bits & 0x8000) << 16 | (bits & 0x7fff) << 13) * halfScale
+                }
+                filled = dimension
             }
         }
     }

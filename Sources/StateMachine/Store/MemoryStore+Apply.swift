@@ -189,7 +189,7 @@ extension MemoryStore {
         publishedFleet.advance(to: writer.context.savedFleet)
         try writer.commit(flushesText: flushesText)
         let applied = writer.context.meta.applied.index
-        index.apply(writer.context.takeChanges(), appliedIndex: applied, durableIndex: writer.durableIndex)
+        index.apply(writer.context.takeChanges(), appliedIndex: applied)
         recordCommit(through: applied)
     }
 
@@ -239,7 +239,6 @@ extension MemoryStore {
         }
         let problem = writer.problem ?? files.pageChecksumProblem(writer.database.path)
         diskProblem.withLock { $0 = problem }
-        index.recordDurable(writer.durableIndex)
     }
 }
 

@@ -1,3 +1,5 @@
+import VectorIndex
+
 /// Access to the in-memory vector indexes, and management of their files.
 ///
 /// An index file is stored in the same directory as the database (the generation) and removed with it, so it can never
@@ -18,19 +20,29 @@ extension MemoryStore {
 
     private static let vectorPrefix = "vectors-"
 
+    private static func vectorFiles(_ path: String) -> [String] { [path, VectorIndexFile.vectorsPath(beside: path)] }
+
+    private static func storing(beside path: String?, _ job: VectorIndexingJob?) -> (VectorIndex) -> Void {
+        { index in if let path { job?.storeVectors(of: index, beside: path) } }
+    }
+
     /// Loads the recall index at startup. It also removes the index files of other models and files left half-written
     /// by a crash.
-    static func recallContents(_ writer: Writer, models: [VectorModel]) throws(StoreError) -> RecallContents {
+    static func recallContents(
+        _ writer: Writer, models: [VectorModel], job: VectorIndexingJob?
+    ) throws(StoreError) -> RecallContents {
         let generation = writer.generation
         let files = writer.generation.directory.files
         var sources: [RecallContents.Source] = []
         for model in models {
             let path = try vectorPath(generation, model: model)
             let hasFile = try path.map { (path) throws(StoreError) in try files.exists(path) } ?? false
-            sources.append(RecallContents.Source(model: model, path: path, hasFile: hasFile))
+            sources.append(
+                RecallContents.Source(
+                    model: model, path: path, hasFile: hasFile, storeVectors: storing(beside: path, job)))
         }
         let directory = generation.directory.generationPath(generation.number)
-        let paths = sources.compactMap(\.path)
+        let paths = sources.compactMap(\.path).flatMap(vectorFiles)
         if !paths.isEmpty {
             for name in try files.names(in: directory)
             where name.hasPrefix(vectorPrefix) && !paths.contains(directory + "/" + name) {
@@ -44,14 +56,17 @@ extension MemoryStore {
     /// reused, because building the HNSW graph is slow.
     func replacedIndex(_ fresh: Writer, appliedBefore: UInt64) throws(StoreError) -> RecallIndex {
         var sources: [RecallContents.Source] = []
-        for (model, vectors) in index.state.withLock({ $0.models.map { ($0.model, $0.vectors.index) } }) {
-            let path = try Self.vectorPath(fresh.generation, model: model)
+        for old in index.state.withLock({ $0.models }) {
+            // The new generation gets no vector until the erased ones are discarded.
             sources.append(
-                .init(model: model, path: path, existing: .init(index: vectors, coveredIndex: appliedBefore)))
+                .init(
+                    model: old.model, path: try Self.vectorPath(fresh.generation, model: old.model),
+                    existing: .init(index: old.vectors.index, coveredIndex: appliedBefore),
+                    storeVectors: Self.storing(beside: old.path, indexingJob)))
         }
-        var contents = try RecallContents(fresh.database, sources, appliedIndex: fresh.context.meta.applied.index)
+        let contents = try RecallContents(fresh.database, sources, appliedIndex: fresh.context.meta.applied.index)
         if try fresh.database.lastErasure() > 0 {
-            for position in contents.state.models.indices { contents.state.models[position].discardRemovedVectors() }
+            for model in contents.state.models { model.vectors.index.discardRemovedVectors() }
         }
         return Self.recallIndex(contents, options, indexingJob: indexingJob)
     }
@@ -62,7 +77,7 @@ extension MemoryStore {
             for position in state.models.indices {
                 state.models[position].path = try Self.vectorPath(generation, model: state.models[position].model)
                 state.models[position].unsavedCount = state.models[position].vectors.index.liveCount
-                state.models[position].discardRemovedVectors()
+                state.models[position].vectors.index.discardRemovedVectors()
             }
         }
         index.wake()
@@ -97,12 +112,15 @@ extension MemoryStore {
                 return all.filter { !models.contains($0.model) }
             }
         }
-        for path in stale.compactMap(\.path) where try files.exists(path) { try files.remove(path) }
+        for path in stale.compactMap(\.path).flatMap(Self.vectorFiles) where try files.exists(path) {
+            try files.remove(path)
+        }
     }
 
     /// Loads the stored vectors of up to `rowsMax` more rows. This blocks apply for a few milliseconds. Thread-safe.
     /// - Returns: whether any model was still being loaded.
     public func loadVectors(rowsMax: Int64 = 256) throws(StoreError) -> Bool {
+        try replaceDamagedIndexes()
         guard index.state.withLock({ $0.models.contains { $0.loadedRow != nil } }) else { return false }
         try writerLock.withLock { () throws(StoreError) in
             // The write connection also sees the vectors of an open transaction. The commit adds those to the recall
@@ -129,6 +147,19 @@ extension MemoryStore {
         }
         index.wake()
         return true
+    }
+
+    /// An index whose file cannot be read is loaded from the database again.
+    private func replaceDamagedIndexes() throws(StoreError) {
+        try index.state.withLock { (state) throws(StoreError) in
+            for (position, old) in state.models.enumerated() {
+                guard let damage = old.vectors.index.damage else { continue }
+                vectorWarning.withLock { $0 = "\(damage); rebuilding it" }
+                state.models[position] = try ModelVectors(old.model, path: old.path)
+                state.models[position].missing = old.missing
+                state.models[position].loadedRow = 0
+            }
+        }
     }
 
     /// Whether all stored vectors of a model are in memory. Thread-safe.

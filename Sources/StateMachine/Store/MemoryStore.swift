@@ -104,10 +104,10 @@ public final class MemoryStore: @unchecked Sendable {
             generationPath: directory.generationPath(number), files: files)
         var models = options.vectorModel.map { [$0] } ?? []
         if let chooseModels { models = chooseModels(writer.context.models, try writer.database.storedModels()) }
-        let contents = try recallContents(writer, models: models)
         let needsIndexingJob = (chooseModels != nil || !models.isEmpty) && !files.isSingleThreaded
         let indexingJob =
             needsIndexingJob ? VectorIndexingJob(options: options.vectorIndexing, growth: directory.growth) : nil
+        let contents = try recallContents(writer, models: models, job: indexingJob)
         try indexingJob?.start()
         return MemoryStore(
             directory: directory, options: options, writer: writer, installed: installed, contents: contents,
@@ -361,8 +361,6 @@ public final class MemoryStore: @unchecked Sendable {
             writer = nil
             throw error
         }
-        // The snapshot was synced before it replaced the old state, so its index is durable.
-        self.index.recordDurable(index)
         installedPosition.withLock { $0 = InstalledPosition(index: index, term: term) }
         recordCommit(through: index)
         publish(fresh)

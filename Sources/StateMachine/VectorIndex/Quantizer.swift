@@ -25,8 +25,7 @@ struct Quantizer: Sendable {
     /// - Throws: if the vector has the wrong dimension or is not of unit length.
     func check(_ vector: UnsafeBufferPointer<Float>) throws(VectorIndexError) {
         guard vector.count == dimension else { throw .vector("has \(vector.count) components, not \(dimension)") }
-        var squares: Float = 0
-        for component in vector { squares += component * component }
+        let squares = VectorKernels.best.dotFloats(vector.baseAddress, vector.baseAddress, dimension)
         // A NaN fails both comparisons, so it is rejected too.
         guard squares > 1 - 2 * Self.unitTolerance, squares < 1 + 2 * Self.unitTolerance else {
             throw .vector("is not of unit length (its squared length is \(squares))")

@@ -6,7 +6,7 @@ import Glibc
 /// Pointers into it therefore stay valid while other threads grow it. Only the first `usableBytes` may be accessed. The
 /// mapping is released in deinit.
 final class ReservedMemory: @unchecked Sendable {
-    // Sendable: `base` and `reservedBytes` are immutable. Only `grow` and `map` access `usableBytes`, and their caller
+    // Sendable: `base` and `reservedBytes` are immutable. Only `grow` accesses `usableBytes`, and its caller
     // holds the index's registry lock (or its linker lock, for the upper links).
 
     /// A chunk is the size of a huge page, which avoids most TLB misses during searches.
@@ -49,17 +49,21 @@ final class ReservedMemory: @unchecked Sendable {
         usableBytes = wanted
     }
 
-    /// Maps part of a file at the start of this range, which must still be unused. Writes are private to this process.
-    func map(_ descriptor: Int32, atBytes offset: Int, count: Int) throws(VectorIndexError) {
-        guard usableBytes == 0, count <= reservedBytes else {
-            throw .system("the file does not fit in the reserved address space")
-        }
+    /// Frees the whole chunks within the first `bytes`, which must not be read again. A failure only costs memory.
+    func release(below bytes: Int) { _ = madvise(base, bytes / Self.chunkBytes * Self.chunkBytes, MADV_DONTNEED) }
+
+    /// Replaces the whole chunks within the first `bytes` by a mapped copy, which the kernel can evict. Other threads may
+    /// read them meanwhile, but must not write them. The copy has no name, so nobody can truncate it.
+    func pageOut(below bytes: Int, to path: String) throws(VectorIndexError) {
+        let count = bytes / Self.chunkBytes * Self.chunkBytes
         guard count > 0 else { return }
-        try grow(to: count)
-        let mapped = mmap(
-            base, count, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_FIXED | Self.noReserve, descriptor, off_t(offset))
-        guard mapped == base else {
-            throw .system("map \(count) bytes of the file: \(String(cString: strerror(errno)))")
+        let file = try OpenFile(creating: path, isTemporary: true)
+        defer { extendLifetime(file) }
+        try file.write(base, count: count, atBytes: 0)
+        try file.sync()
+        let flags = MAP_PRIVATE | MAP_FIXED | Self.noReserve
+        guard mmap(base, count, PROT_READ | PROT_WRITE, flags, file.descriptor, 0) == base else {
+            throw VectorIndexFile.failure("map \(path)")
         }
     }
 

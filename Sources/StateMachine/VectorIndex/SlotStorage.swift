@@ -19,7 +19,6 @@ final class SlotStorage: @unchecked Sendable {
     let quantizer: Quantizer
     private let codeMemory: ReservedMemory
     private let linkMemory: ReservedMemory
-    private let vectorMemory: ReservedMemory
     private let keyMemory: ReservedMemory
     private let levelMemory: ReservedMemory
     private let tombstoneMemory: ReservedMemory
@@ -28,7 +27,7 @@ final class SlotStorage: @unchecked Sendable {
 
     let codes: UnsafeMutablePointer<UInt8>
     let links: UnsafeMutablePointer<UInt32>
-    let vectors: UnsafeMutablePointer<Float>
+    let vectors: FullVectors
     let keys: UnsafeMutablePointer<Int64>
     let levels: UnsafeMutablePointer<UInt8>
     let tombstones: UnsafeMutablePointer<UInt8>
@@ -46,7 +45,7 @@ final class SlotStorage: @unchecked Sendable {
         let slots = parameters.slotsMax
         codeMemory = try ReservedMemory(bytes: slots * parameters.dimension)
         linkMemory = try ReservedMemory(bytes: slots * parameters.baseLinks * 4)
-        vectorMemory = try ReservedMemory(bytes: slots * parameters.dimension * 4)
+        vectors = try FullVectors(parameters)
         keyMemory = try ReservedMemory(bytes: slots * 8)
         levelMemory = try ReservedMemory(bytes: slots)
         tombstoneMemory = try ReservedMemory(bytes: slots)
@@ -56,7 +55,6 @@ final class SlotStorage: @unchecked Sendable {
         upperLinkMemory = try ReservedMemory(bytes: (slots * 2 + 64) * parameters.links * 4)
         codes = codeMemory.base.assumingMemoryBound(to: UInt8.self)
         links = linkMemory.base.assumingMemoryBound(to: UInt32.self)
-        vectors = vectorMemory.base.assumingMemoryBound(to: Float.self)
         keys = keyMemory.base.assumingMemoryBound(to: Int64.self)
         levels = levelMemory.base.assumingMemoryBound(to: UInt8.self)
         tombstones = tombstoneMemory.base.assumingMemoryBound(to: UInt8.self)
@@ -69,7 +67,7 @@ final class SlotStorage: @unchecked Sendable {
         guard count <= parameters.slotsMax else { throw .full(slots: parameters.slotsMax) }
         try codeMemory.grow(to: count * dimension)
         try linkMemory.grow(to: count * parameters.baseLinks * 4)
-        try vectorMemory.grow(to: count * dimension * 4)
+        try vectors.grow(slots: count)
         try keyMemory.grow(to: count * 8)
         try levelMemory.grow(to: count)
         try tombstoneMemory.grow(to: count)
@@ -81,13 +79,13 @@ final class SlotStorage: @unchecked Sendable {
         try upperLinkMemory.grow(to: count * parameters.links * 4)
     }
 
-    /// Maps the vectors of a file into place. This must happen before any slot is used.
-    func mapVectors(_ descriptor: Int32, atBytes offset: Int, count: Int) throws(VectorIndexError) {
-        try vectorMemory.map(descriptor, atBytes: offset, count: count)
+    /// Moves the codes and links of the first slots to temporary files. The caller holds the linker's lock.
+    func pageOut(slots count: Int, to path: String) throws(VectorIndexError) {
+        try codeMemory.pageOut(below: count * dimension, to: path)
+        try linkMemory.pageOut(below: count * parameters.baseLinks * 4, to: path)
     }
 
     func code(_ slot: Int) -> UnsafeMutablePointer<UInt8> { codes + slot &* dimension }
-    func vector(_ slot: Int) -> UnsafeMutablePointer<Float> { vectors + slot &* dimension }
     func isRemoved(_ slot: Int) -> Bool { mneme_load_flag(tombstones + slot) != 0 }
 
     /// Returns a slot's link list in a layer at its full capacity. Unused entries are `UInt32.max`.

@@ -25,14 +25,14 @@ public struct SlotsAfter {
 
 extension VectorIndex {
     func addLater(
-        _ later: SlotsAfter, to matches: inout [VectorMatch], _ query: UnsafeBufferPointer<Float>, wanted: Int
+        _ later: SlotsAfter, to matches: inout [VectorMatch], _ query: ExactQuery, wanted: Int
     ) {
         var next = max(0, later.first)
         var last = count.load(ordering: .acquiring)
         guard last > next else { return }
         while last > next {
             for slot in next..<last where !storage.isRemoved(slot) && later.passes(storage.keys[slot]) {
-                let score = kernels.dotFloats(query.baseAddress, storage.vector(slot), parameters.dimension)
+                guard let score = query.score(slot) else { continue }
                 matches.append(VectorMatch(key: storage.keys[slot], slot: slot, score: score))
             }
             next = last

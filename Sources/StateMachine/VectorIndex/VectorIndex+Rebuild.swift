@@ -39,14 +39,27 @@ extension VectorIndex {
     /// takes as long as a full build, so run it on a background thread.
     ///
     /// The owner must then call `finish` while excluding appends and removals, and switch to the copy.
-    /// - Parameter shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil.
-    public func rebuilt(shouldStop: () -> Bool = { false }) throws(VectorIndexError) -> VectorIndexRebuild? {
+    /// - Parameters:
+    ///   - temporaryPath: the name for temporary files. With it, this index leaves private memory before the copy is built,
+    ///     and the copy's vectors go to a file.
+    ///   - shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil.
+    public func rebuilt(
+        temporaryPath: String? = nil, shouldStop: () -> Bool = { false }
+    ) throws(VectorIndexError) -> VectorIndexRebuild? {
+        if let temporaryPath {
+            try linker.withLock { (_) throws(VectorIndexError) in
+                try storage.pageOut(slots: slotCount, to: temporaryPath)
+            }
+        }
         let copy = try VectorIndex(parameters: parameters, kernels: kernels)
         var rebuild = VectorIndexRebuild(index: copy, source: self, copied: 0)
         let first = slotCount
         while rebuild.copied < first {
             if shouldStop() { return nil }
             try rebuild.copySlots(below: min(first, rebuild.copied + 256))
+            if let temporaryPath, copy.shouldStoreVectors(beside: temporaryPath) {
+                try copy.storeVectors(beside: temporaryPath, isTemporary: true)
+            }
             while isGraphWanted, try copy.linkNext(64) > 0 { if shouldStop() { return nil } }
         }
         // Vectors appended in the meantime are copied now but linked later, because linking may not keep up with
@@ -59,11 +72,10 @@ extension VectorIndex {
 extension VectorIndexRebuild {
     mutating func copySlots(below limit: Int) throws(VectorIndexError) {
         let storage = source.storage
-        let dimension = source.parameters.dimension
         while copied < limit {
             if !storage.isRemoved(copied) {
-                let vector = UnsafeBufferPointer(start: storage.vector(copied), count: dimension)
-                _ = try index.append(key: storage.keys[copied], vector: vector)
+                guard let vector = source.vector(slot: copied) else { throw source.damage ?? .damaged("no vector") }
+                try index.append(key: storage.keys[copied], vector: vector)
                 sources.append(UInt32(copied))
             }
             copied += 1
@@ -83,6 +95,7 @@ extension VectorIndexRebuild {
             if !index.storage.isRemoved(slot) { index.remove(key: key) }
             if index.slot(of: key) == nil { removed.append(key) }
         }
+        if source.discardedBelow.load(ordering: .acquiring) > 0 { index.discardRemovedVectors() }
         return Finished(index: index, removed: removed, firstNewSlot: firstNewSlot)
     }
 }

@@ -10,7 +10,7 @@ extension VectorIndex {
     /// match was missed if the last result leads that candidate by more than the error. Otherwise the scan is repeated
     /// with more candidates.
     func scanExactly(
-        _ query: UnsafeBufferPointer<Float>, _ view: View, _ allowed: SlotBitmap?, wanted: Int, _ scratch: SearchScratch
+        _ query: ExactQuery, _ view: View, _ allowed: SlotBitmap?, wanted: Int, _ scratch: SearchScratch
     ) -> [VectorMatch] {
         var kept = wanted * 2 + 32
         // Quantized scores would discard none of so few slots.

@@ -37,11 +37,13 @@ extension VectorIndex {
     ///   - breadth: the size of the HNSW candidate list (`ef`). A larger value improves recall but is slower.
     ///   - allowed: the slots that may be returned; nil allows all.
     ///   - later: filters the slots appended after `allowed` was built. If nil, none of them is returned.
+    ///   - reader: a reader of this index, which keeps the vectors that the search reads.
     public func search(
-        _ query: [Float], count wanted: Int, breadth: Int = 100, allowed: SlotBitmap? = nil, later: SlotsAfter? = nil
+        _ query: [Float], count wanted: Int, breadth: Int = 100, allowed: SlotBitmap? = nil, later: SlotsAfter? = nil,
+        reader: VectorReader? = nil
     ) throws(VectorIndexError) -> [VectorMatch] {
         let search = Search(wanted: wanted, breadth: breadth, allowed: allowed, later: later, mode: .cheapest)
-        return try run(search, query)
+        return try run(search, query, reader ?? VectorReader(self))
     }
 
     /// Like `search`, but always uses the graph. It is for tests and benchmarks on small indexes, which would otherwise
@@ -49,7 +51,9 @@ extension VectorIndex {
     func walkOnly(
         _ query: [Float], count wanted: Int, breadth: Int, allowed: SlotBitmap? = nil
     ) throws(VectorIndexError) -> [VectorMatch] {
-        try run(Search(wanted: wanted, breadth: breadth, allowed: allowed, later: nil, mode: .walk), query)
+        try run(
+            Search(wanted: wanted, breadth: breadth, allowed: allowed, later: nil, mode: .walk), query,
+            VectorReader(self))
     }
 
     /// The parameters of one search.
@@ -61,12 +65,22 @@ extension VectorIndex {
         var mode: Mode
     }
 
+    /// Scores slots in single precision.
+    struct ExactQuery {
+        let vector: UnsafeBufferPointer<Float>
+        let reader: VectorReader
+
+        func score(_ slot: Int) -> Float? { reader.score(slot, vector) }
+    }
+
     enum Mode {
         case cheapest
         case walk
     }
 
-    private func run(_ search: Search, _ query: [Float]) throws(VectorIndexError) -> [VectorMatch] {
+    private func run(
+        _ search: Search, _ query: [Float], _ reader: VectorReader
+    ) throws(VectorIndexError) -> [VectorMatch] {
         try query.withUnsafeBufferPointer { buffer in
             Result { () throws(VectorIndexError) in
                 try storage.quantizer.check(buffer)
@@ -75,13 +89,15 @@ extension VectorIndex {
                 defer { scratches.checkIn(scratch) }
                 scratch.queryScale = storage.quantizer.encodeQuery(buffer, code: scratch.code)
                 scratch.querySum = kernels.queryOfCode(scratch.code, parameters.dimension, scratch.query)
-                return run(search, buffer, scratch)
+                let matches = run(search, ExactQuery(vector: buffer, reader: reader), scratch)
+                if let damage { throw damage }
+                return matches
             }
         }.get()
     }
 
     private func run(
-        _ search: Search, _ query: UnsafeBufferPointer<Float>, _ scratch: SearchScratch
+        _ search: Search, _ query: ExactQuery, _ scratch: SearchScratch
     ) -> [VectorMatch] {
         let entry = GraphEntry(word: self.entry.load(ordering: .acquiring))
         let linked = linkedCount.load(ordering: .acquiring)
@@ -184,23 +200,16 @@ extension VectorIndex {
     /// Maximum pool size. A larger sorted pool costs more to maintain than the heap of a filtered search.
     private static let poolSizeMax = 2_000
 
-    func rank(_ query: UnsafeBufferPointer<Float>, _ best: CandidatePool, wanted: Int) -> [VectorMatch] {
+    func rank(_ query: ExactQuery, _ best: CandidatePool, wanted: Int) -> [VectorMatch] {
         rank(query, slots: (0..<best.count).map { Int(best[$0].slot) }, wanted: wanted)
     }
 
-    func rank(_ query: UnsafeBufferPointer<Float>, slots: [Int], wanted: Int) -> [VectorMatch] {
+    func rank(_ query: ExactQuery, slots: [Int], wanted: Int) -> [VectorMatch] {
         var matches: [VectorMatch] = []
         matches.reserveCapacity(slots.count)
-        for (index, slot) in slots.enumerated() {
-            // Loading a later vector overlaps with the arithmetic for this one.
-            if index + 2 < slots.count {
-                mneme_prefetch(storage.tombstones + slots[index + 2], 1)
-                mneme_prefetch(storage.keys + slots[index + 2], MemoryLayout<Int64>.size)
-                mneme_prefetch(storage.vector(slots[index + 2]), parameters.dimension * 4)
-            }
-            // The slot was removed after the search found it.
-            if storage.isRemoved(slot) { continue }
-            let score = kernels.dotFloats(query.baseAddress, storage.vector(slot), parameters.dimension)
+        // A slot may have been removed after the search found it.
+        for slot in slots where !storage.isRemoved(slot) {
+            guard let score = query.score(slot) else { continue }
             matches.append(VectorMatch(key: storage.keys[slot], slot: slot, score: score))
         }
         sort(&matches, wanted: wanted)

@@ -43,6 +43,9 @@ public final class VectorIndex: Sendable {
     let entry = Atomic<UInt64>(GraphEntry.noneWord)
     /// While this is above 0, `linkNext` does nothing, because the index is being saved.
     let linkPauses = Atomic<Int>(0)
+    /// See `discardRemovedVectors`.
+    let discardedBelow = Atomic<Int>(0)
+    let readFailure = Guarded<VectorIndexError?>(nil)
     let demand = Mutex(GraphDemand())
 
     public convenience init(parameters: VectorIndexParameters = VectorIndexParameters()) throws(VectorIndexError) {
@@ -82,7 +85,7 @@ public final class VectorIndex: Sendable {
     ) throws(VectorIndexError) -> Int {
         let slot = count.load(ordering: .relaxed)
         try storage.grow(slots: slot + 1)
-        storage.vector(slot).update(from: vector, count: parameters.dimension)
+        storage.vectors.set(slot, to: vector)
         storage.quantizer.encode(vector, into: storage.code(slot))
         storage.keys[slot] = key
         storage.levels[slot] = UInt8(SlotStorage.level(key: key, links: parameters.links))
@@ -180,32 +183,7 @@ public final class VectorIndex: Sendable {
     }
 
     /// The vector of a key, as it was appended.
-    public func vector(key: Int64) -> [Float]? { slot(of: key).map { vector(slot: $0) } }
-
-    /// Returns the vector in a slot below `slotCount`. A removed slot still has its vector.
-    public func vector(slot: Int) -> [Float] {
-        precondition(slot >= 0 && slot < slotCount, "slot \(slot) is out of range")
-        return Array(UnsafeBufferPointer(start: storage.vector(slot), count: parameters.dimension))
-    }
-
-    /// Adds the vector in a slot below `slotCount` to `sum`, which may have fewer dimensions.
-    public func addVector(slot: Int, to sum: inout [Float]) {
-        precondition(slot >= 0 && slot < slotCount, "slot \(slot) is out of range")
-        let vector = storage.vector(slot)
-        let count = min(sum.count, parameters.dimension)
-        sum.withUnsafeMutableBufferPointer { sum in
-            for index in 0..<count { sum[index] += vector[index] }
-        }
-    }
-
-    /// Returns the dot product of a query and the vector in a slot below `slotCount`.
-    public func score(slot: Int, query: [Float]) -> Float {
-        precondition(slot >= 0 && slot < slotCount, "slot \(slot) is out of range")
-        precondition(query.count == parameters.dimension, "the query has the wrong dimension: \(query.count)")
-        return query.withUnsafeBufferPointer { query in
-            kernels.dotFloats(query.baseAddress, storage.vector(slot), parameters.dimension)
-        }
-    }
+    public func vector(key: Int64) -> [Float]? { slot(of: key).flatMap { vector(slot: $0) } }
 
     /// Returns the slot and key of every live vector from slot `first` onward, in slot order.
     public func keysBySlot(from first: Int = 0) -> [(slot: Int, key: Int64)] {
@@ -223,15 +201,12 @@ public final class VectorIndex: Sendable {
         guard query.count == parameters.dimension else {
             throw .vector("has \(query.count) components, not \(parameters.dimension)")
         }
-        let slots = registry.withLock { registry in keys.map { registry.slots[$0] } }
-        return query.withUnsafeBufferPointer { buffer in
-            slots.map { slot in
-                slot.map { kernels.dotFloats(buffer.baseAddress, storage.vector(Int($0)), parameters.dimension) }
-            }
-        }
+        let reader = VectorReader(self)
+        return keys.map { slot(of: $0).flatMap { reader.score(slot: $0, query: query) } }
     }
 
     public var memory: MemoryReport {
+        let stored = storage.vectors.storedCount
         let slots = slotCount
         let upperLists = upperLists.load(ordering: .relaxed)
         let table = registry.withLock { $0.slots.capacity }
@@ -240,9 +215,9 @@ public final class VectorIndex: Sendable {
             codes: slots * parameters.dimension,
             links: slots * parameters.baseLinks * 4,
             upperLinks: upperLists * parameters.links * 4 + slots * 4,
-            vectors: slots * parameters.dimension * 4,
+            vectors: (slots - stored) * parameters.dimension * 4,
             // A dictionary is at most three quarters full. Each bucket takes 12 bytes for the key and slot, plus one
             // bit.
-            keys: slots * (8 + 1 + 1) + table * 4 / 3 * 12 + table / 6)
+            keys: slots * (8 + 1 + 1 + 4) + table * 4 / 3 * 12 + table / 6)
     }
 }

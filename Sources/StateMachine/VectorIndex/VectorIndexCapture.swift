@@ -51,6 +51,8 @@ public final class VectorIndexCapture: Sendable {
     /// serialized.
     public func write(to path: String) throws(VectorIndexError) {
         try index.linker.withLock { (_) throws(VectorIndexError) in
+            try index.storeVectors(beside: path)
+            try index.storage.vectors.file?.sync()
             let temporary = path + ".new"
             do throws(VectorIndexError) {
                 try writeFile(temporary)
@@ -72,66 +74,56 @@ public final class VectorIndexCapture: Sendable {
             entryWord: index.entry.load(ordering: .acquiring),
             coveredIndex: coveredIndex)
         header.layOutSections()
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw VectorIndexFile.failure("create \(path)") }
-        defer { close(descriptor) }
-        guard ftruncate(descriptor, off_t(header.fileBytes)) == 0 else {
+        let file = try OpenFile(creating: path)
+        guard ftruncate(file.descriptor, off_t(header.fileBytes)) == 0 else {
             throw VectorIndexFile.failure("resize \(path)")
         }
         for section in VectorIndexFile.Section.allCases {
-            var extent = header.sections[section.rawValue]
-            guard extent.bytes > 0 else { continue }
-            extent.checksum = try withBytes(of: section, count: extent.bytes) { bytes in
-                Result { () throws(VectorIndexError) in
-                    try Self.write(bytes, to: descriptor, atBytes: extent.offset, path)
-                }
-            }.get()
-            header.sections[section.rawValue] = extent
+            try write(section, &header.sections[section.rawValue], to: file)
         }
-        _ = try header.encoded().withUnsafeBytes { bytes in
-            Result { () throws(VectorIndexError) in try Self.write(bytes, to: descriptor, atBytes: 0, path) }
-        }.get()
-        guard fsync(descriptor) == 0 else { throw VectorIndexFile.failure("sync \(path)") }
+        try file.write(header.encoded(), count: VectorIndexFile.headerBytes, atBytes: 0)
+        try file.sync()
     }
 
-    private func withBytes<Value>(
-        of section: VectorIndexFile.Section, count: Int, _ body: (UnsafeRawBufferPointer) -> Value
-    ) -> Value {
-        if section == .tombstones { return tombstones.withUnsafeBytes(body) }
-        return body(UnsafeRawBufferPointer(start: index.storage.start(of: section), count: count))
+    /// Writes a section, and sets its checksum.
+    private func write(
+        _ section: VectorIndexFile.Section, _ extent: inout VectorIndexFile.SectionExtent, to file: OpenFile
+    ) throws(VectorIndexError) {
+        // A block holds whole codes.
+        let blockBytes = 512 * index.parameters.dimension
+        for start in stride(from: 0, to: extent.bytes, by: blockBytes) {
+            let bytes = bytes(of: section, in: start..<min(start + blockBytes, extent.bytes))
+            extent.checksum = mneme_crc32c(extent.checksum, bytes, bytes.count)
+            try file.write(bytes, count: bytes.count, atBytes: extent.offset + start)
+        }
     }
 
-    /// - Returns: the checksum of the bytes.
-    private static func write(
-        _ bytes: UnsafeRawBufferPointer, to descriptor: Int32, atBytes offset: Int, _ path: String
-    ) throws(VectorIndexError) -> UInt32 {
-        guard let base = bytes.baseAddress else { return 0 }
-        // Work in chunks, so that the bytes are still in the CPU cache after checksumming when they are written.
-        let chunkBytes = 256 << 10
-        var checksum: UInt32 = 0
-        var done = 0
-        while done < bytes.count {
-            let step = min(chunkBytes, bytes.count - done)
-            checksum = mneme_crc32c(checksum, base + done, step)
-            var written = 0
-            while written < step {
-                let result = pwrite(descriptor, base + done + written, step - written, off_t(offset + done + written))
-                if result < 0 && errno == EINTR { continue }
-                guard result > 0 else { throw VectorIndexFile.failure("write \(path)") }
-                written += result
-            }
-            done += step
+    private func bytes(of section: VectorIndexFile.Section, in range: Range<Int>) -> [UInt8] {
+        if section == .tombstones { return Array(tombstones[range]) }
+        let storage = index.storage
+        var bytes = Array(
+            UnsafeRawBufferPointer(start: storage.start(of: section) + range.lowerBound, count: range.count))
+        guard section == .codes else { return bytes }
+        for offset in stride(from: 0, to: range.count, by: storage.dimension) {
+            let slot = (range.lowerBound + offset) / storage.dimension
+            guard tombstones[slot] != 0, index.isDiscarded(slot) else { continue }
+            bytes.replaceSubrange(offset..<offset + storage.dimension, with: replacementCode(of: slot))
         }
-        return checksum
+        return bytes
+    }
+
+    /// A discarded slot gets the code of a live neighbour, so that searches still pass through it, or else that of zero.
+    private func replacementCode(of slot: Int) -> [UInt8] {
+        let storage = index.storage
+        let neighbour = storage.list(slot, layer: 0).first { $0 != .max && tombstones[Int($0)] == 0 }
+        guard let neighbour else { return Array(repeating: 128, count: storage.dimension) }
+        return Array(UnsafeBufferPointer(start: storage.code(Int(neighbour)), count: storage.dimension))
     }
 
     private func syncDirectory(of path: String) throws(VectorIndexError) {
         let end = path.lastIndex(of: "/")
         let directory = end.map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
-        let descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw VectorIndexFile.failure("open \(directory) to sync it") }
-        defer { close(descriptor) }
-        guard fsync(descriptor) == 0 else { throw VectorIndexFile.failure("sync \(directory)") }
+        try OpenFile(directory, O_RDONLY | O_DIRECTORY).sync()
     }
 }
 
@@ -146,7 +138,7 @@ extension SlotStorage {
         case .upperLinks: UnsafeMutableRawPointer(upperLinks)
         case .links: UnsafeMutableRawPointer(links)
         case .codes: UnsafeMutableRawPointer(codes)
-        case .vectors: UnsafeMutableRawPointer(vectors)
+        case .checksums: UnsafeMutableRawPointer(vectors.checksums)
         }
     }
 }

@@ -8,8 +8,7 @@ import Glibc
 /// the rows.
 public enum VectorIndexFile {
     static let magic: UInt64 = 0x3158_4956_454D_454E  // "NEMEVIX1" as little-endian bytes
-    static let version: UInt32 = 1
-    /// Sections are mapped, so this must be at least the page size of any machine that opens the file.
+    static let version: UInt32 = 2
     static let alignment = 65_536
     static let headerBytes = 512
 
@@ -22,7 +21,7 @@ public enum VectorIndexFile {
         case upperLinks
         case links
         case codes
-        case vectors
+        case checksums
     }
 
     struct SectionExtent: Equatable {
@@ -46,11 +45,10 @@ public enum VectorIndexFile {
             switch section {
             case .keys: count * 8
             case .levels, .tombstones: count
-            case .upperStarts: count * 4
+            case .upperStarts, .checksums: count * 4
             case .upperLinks: upperLists * parameters.links * 4
             case .links: count * parameters.baseLinks * 4
             case .codes: count * parameters.dimension
-            case .vectors: count * parameters.dimension * 4
             }
         }
 
@@ -68,6 +66,9 @@ public enum VectorIndexFile {
             return last.offset + VectorIndexFile.padded(last.bytes)
         }
     }
+
+    /// Returns the path of the file with the single-precision vectors of the index file at `path`.
+    public static func vectorsPath(beside path: String) -> String { path + ".floats" }
 
     static func padded(_ bytes: Int) -> Int { (bytes + alignment - 1) / alignment * alignment }
 

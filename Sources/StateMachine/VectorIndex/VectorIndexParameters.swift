@@ -67,10 +67,9 @@ public struct MemoryReport: Sendable, Equatable {
     public var links: Int
     /// The bytes of the links in the upper layers.
     public var upperLinks: Int
-    /// The single-precision vectors used for final scoring. After loading a file, these are mapped pages that the
-    /// kernel can evict.
+    /// The single-precision vectors that have not been moved to a file.
     public var vectors: Int
-    /// Keys, levels, tombstones, and the table from keys to slots.
+    /// Keys, levels, tombstones, checksums, and the table from keys to slots.
     public var keys: Int
 
     public var total: Int { codes + links + upperLinks + vectors + keys }

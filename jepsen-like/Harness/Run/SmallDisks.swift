@@ -85,7 +85,7 @@ struct SmallDisks: Sendable {
             for nodeIndex in mneme.nodes.indices {
                 let files = mneme.fileSizes(nodeIndex)
                 let largest = { (suffix: String) in files.filter { $0.path.hasSuffix(suffix) }.map(\.bytes).max() ?? 0 }
-                dataBytes = max(dataBytes, largest("/state.db") + largest(".hnsw"))
+                dataBytes = max(dataBytes, largest("/state.db") + largest(".hnsw") + largest(".floats"))
             }
             // If resizing fails, the disks stay smaller, which only makes the test stricter.
             try? resize(dataBytes: dataBytes)

@@ -32,20 +32,16 @@ struct CentroidCorrection: Codable {
     ///   - isMultilingual: whether the embedding model is multilingual.
     /// - Returns: nil if there are too few rows or their centroid is zero.
     init?(of nearest: ArraySlice<NearRow>, _ view: RecallView, isMultilingual: Bool) {
-        var sum = [Float](repeating: 0, count: view.vectors?.dimension ?? 0)
-        var count = 0
-        for neighbour in nearest where view.addVector(of: neighbour.row, to: &sum) { count += 1 }
-        self.init(sum: sum, count: count, cosines: nearest.map(\.cosine), isMultilingual: isMultilingual)
+        self.init(
+            of: nearest.compactMap { view.vector($0.row) }, cosines: nearest.map(\.cosine),
+            isMultilingual: isMultilingual)
     }
 
     /// - Parameter cosines: the similarities of the nearest rows to the query, in descending order.
     init?(of neighbours: [[Float]], cosines: [Float], isMultilingual: Bool) {
         var sum = neighbours.first ?? []
         for vector in neighbours.dropFirst() { sum.addElements(of: vector) }
-        self.init(sum: sum, count: neighbours.count, cosines: cosines, isMultilingual: isMultilingual)
-    }
-
-    private init?(sum: [Float], count: Int, cosines: [Float], isMultilingual: Bool) {
+        let count = neighbours.count
         guard count >= Self.neighboursMin else { return nil }
         medianCosine = Double(cosines[cosines.count / 2])
         let sumLength = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()

@@ -20,8 +20,6 @@ struct ModelVectors {
     private var singlyWritten = SinglyWrittenRows()
     /// The number of vector changes since the index file was last written.
     var unsavedCount = 0
-    /// The number of `discardRemovedVectors` calls that no rebuild has followed. The index is saved only at 0.
-    var rebuildRequests = 0
     /// How many vectors the index rejected, and the reason for the last rejection.
     private var refused: (count: Int, reason: String)?
 
@@ -118,12 +116,6 @@ struct ModelVectors {
         vectors.remove(row)
     }
 
-    /// Keeps the removed vectors out of the index file. They stay in the index until it is rebuilt, and a vector reveals
-    /// much of its text.
-    mutating func discardRemovedVectors() {
-        if vectors.index.liveCount < vectors.index.slotCount { rebuildRequests += 1 }
-    }
-
     private mutating func refuse(_ reason: String) { refused = ((refused?.count ?? 0) + 1, reason) }
 
     func report(rows: Int) -> VectorReport {
@@ -152,7 +144,7 @@ public struct VectorReport: Sendable, Equatable {
     public var passages: Int
     /// Vectors that wait to be linked into the HNSW graph. None do until a search wants the graph.
     public var unlinked: Int
-    /// Memory use, including mapped file pages that the kernel may evict.
+    /// Memory use, without the vectors that are in a file.
     public var bytes: Int
     /// The number of vectors that the index rejected. `refusal` is the reason for the last one.
     public var refused: Int

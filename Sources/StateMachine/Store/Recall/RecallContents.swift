@@ -3,8 +3,8 @@ import VectorIndex
 /// Loads the recall index at startup: the metadata of all rows, and their vectors. Vectors come from the saved index
 /// file where it is up to date, and from the database otherwise.
 ///
-/// The result must match the database regardless of the file's content. A file that is ahead of the database is not
-/// used, because it contains changes that have not been applied yet.
+/// The result must match the database regardless of the file's content. After a power failure, the file can be ahead of
+/// the database. Every vector is then compared.
 struct RecallContents {
     var state = RecallIndex.State()
     /// A log message that says why the index file was not used.
@@ -24,6 +24,8 @@ struct RecallContents {
         var hasFile = false
         /// An in-memory index of this model, from this cluster, that is updated and reused.
         var existing: ExistingIndex?
+        /// Called while the index grows, so that its vectors need not all be in memory.
+        var storeVectors: (VectorIndex) -> Void = { _ in }
     }
 
     /// Longer texts are not examined for speakers and questions, because a start would have to read their overflow
@@ -39,15 +41,23 @@ struct RecallContents {
         lengths?.each { state.directory.measure($0, words: Int($1)) }
         for source in sources {
             var kept = source.existing
-            if source.hasFile, let path = source.path { kept = open(path, source.model, appliedIndex: appliedIndex) }
+            if source.hasFile, let path = source.path { kept = open(path, source.model) }
             var found = try ModelVectors(source.model, path: source.path, index: kept?.index)
-            // A reused in-memory index has not been saved next to the newly installed database yet.
-            found.unsavedCount = source.existing?.index.liveCount ?? 0
             if let kept {
-                try catchUp(&found, database, coveredIndex: kept.coveredIndex)
+                let isAhead = kept.coveredIndex > appliedIndex
+                // A reused in-memory index has not been saved next to the newly installed database yet.
+                if isAhead || source.existing != nil { found.unsavedCount = kept.index.liveCount }
+                // Without a transaction, each read would lock the database's files again.
+                try database.execute("BEGIN")
+                for row in try outdatedRows(&found, database, coveredIndex: isAhead ? 0 : kept.coveredIndex) {
+                    try read(row, into: &found, database)
+                    source.storeVectors(kept.index)
+                }
+                try database.execute("COMMIT")
             } else {
                 try database.eachVectors(of: source.model.tag, in: 0 ... .max) { row, passages in
                     if state.directory.packed(row) != nil { found.set(row, passages) }
+                    source.storeVectors(found.vectors.index)
                 }
             }
             state.models.append(found)
@@ -62,6 +72,8 @@ struct RecallContents {
             FROM memories ORDER BY row
             """)
         defer { statement.reset() }
+        // Rows share few namespaces.
+        var namespaces: [String: (name: String, number: UInt32, labels: RowLabels.Label)] = [:]
         while try statement.step() {
             let scoreBound = ScoreUpperBound(
                 priority: statement.int64(8), accessCount: statement.int64(9), confidence: statement.double(10),
@@ -73,8 +85,16 @@ struct RecallContents {
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
                 scoreBound: scoreBound, author: statement.optionalText(12),
                 isPlainNote: !statement.isNull(13) && statement.withBytes(13, ConversationTurns.isPlainNote))
-            state.directory.write(statement.int64(0), attributes)
-            state.labels.set(statement.int64(0), attributes, at: state.appliedIndex)
+            let name = attributes.namespace
+            var namespace = namespaces[name]
+            if namespace?.name.hasSameBytes(as: name) != true {
+                namespace = (name, state.directory.namespaces.add(name), RowLabels.labels(inNamespace: name))
+                namespaces[name] = namespace
+            }
+            let row = statement.int64(0)
+            state.directory.write(row, attributes, namespace: namespace?.number)
+            state.labels.add(namespace?.labels ?? [], to: row)
+            state.labels.add(RowLabels.ownLabels(of: attributes), to: row)
         }
     }
 
@@ -92,16 +112,9 @@ struct RecallContents {
         return lengths
     }
 
-    private mutating func open(_ path: String, _ model: VectorModel, appliedIndex: UInt64) -> ExistingIndex? {
+    private mutating func open(_ path: String, _ model: VectorModel) -> ExistingIndex? {
         do throws(VectorIndexError) {
             let opened = try VectorIndexFile.open(path, parameters: RowVectors.parameters(model))
-            guard opened.coveredIndex <= appliedIndex else {
-                warning =
-                    "\(path) covers index \(opened.coveredIndex), but the store is at \(appliedIndex); rebuilding it"
-                return nil
-            }
-            // Entries up to the file's covered index are durable, so their vectors never need to be reread.
-            state.durableIndex = max(state.durableIndex, opened.coveredIndex)
             return ExistingIndex(index: opened.index, coveredIndex: opened.coveredIndex)
         } catch {
             warning = "\(path): \(error.description); rebuilding it"
@@ -109,18 +122,21 @@ struct RecallContents {
         }
     }
 
-    /// Brings an existing index up to date. It scans only the SQL indexes of the vector tables, and reads just the
-    /// vectors that changed after `coveredIndex`.
-    private func catchUp(_ found: inout ModelVectors, _ database: Database, coveredIndex: UInt64) throws(StoreError) {
-        var wanted: Set<Int64> = []
+    /// Removes the vectors that the database no longer has from an existing index, and returns the rows whose vectors
+    /// must be read. It scans only the SQL indexes of the vector tables.
+    private func outdatedRows(
+        _ found: inout ModelVectors, _ database: Database, coveredIndex: UInt64
+    ) throws(StoreError) -> [Int64] {
+        var wanted: [Int64] = []
+        var known = SlotBitmap(slots: found.vectors.slotCount)
         func adopt(_ all: Statement, isDoubted: Bool) throws(StoreError) {
             defer { all.reset() }
             while try all.step() {
                 let row = all.int64(0)
                 guard state.directory.packed(row) != nil else { continue }
-                found.vectors.adopt(row)
+                found.vectors.slots.eachSlot(row) { known.insert($0) }
                 let hasChanged = UInt64(bitPattern: all.int64(1)) > coveredIndex
-                if isDoubted || hasChanged || !found.vectors.has(row) { wanted.insert(row) }
+                if isDoubted || hasChanged || !found.vectors.has(row) { wanted.append(row) }
             }
         }
         // This query names an SQL index, which the empty placeholder for an absent table does not have.
@@ -136,27 +152,19 @@ struct RecallContents {
             try all.bind(1, found.model.tag)
             try adopt(all, isDoubted: false)
         }
-        removeUnknown(&found)
-        for row in wanted.sorted() { try read(row, into: &found, database) }
+        for (slot, key) in found.vectors.index.keysBySlot() where !known.contains(slot) {
+            found.unsavedCount += 1
+            found.vectors.remove(PassageKey(key).row, from: PassageKey(key).passage)
+        }
+        return wanted.sorted()
     }
 
     private func read(_ row: Int64, into found: inout ModelVectors, _ database: Database) throws(StoreError) {
         var stored: [[Float]] = []
         try database.eachVectors(of: found.model.tag, in: row...row) { stored = $1 }
         guard !stored.isEmpty else { return found.remove(row) }
-        // The file often has these vectors already, because `coveredIndex` is only the last entry that was durable when
-        // it was saved.
+        // An unchanged vector keeps its slot, and thus its links.
         let prepared = stored.map { Array(found.vectors.prepared($0)?.prefix(found.model.dimension) ?? []) }
         if found.vectors.passages(row) != prepared { found.set(row, stored) }
-    }
-
-    /// Removes from the index the vectors of rows that were deleted or no longer have one.
-    private func removeUnknown(_ found: inout ModelVectors) {
-        for (_, value) in found.vectors.index.keysBySlot() {
-            let key = PassageKey(value)
-            guard found.vectors.slots.slot(key.row, passage: key.passage) == nil else { continue }
-            found.unsavedCount += 1
-            found.vectors.index.remove(key: value)
-        }
     }
 }

@@ -14,8 +14,6 @@ final class RecallIndex: Sendable {
         var models: [ModelVectors] = []
         /// The index of the last log entry reflected in this state.
         var appliedIndex: UInt64 = 0
-        /// The index of the last entry that survives a power loss.
-        var durableIndex: UInt64 = 0
 
         /// Returns the model's position in `models`, or nil if its vectors are not in memory or are still being loaded.
         func modelIndex(of tag: String?) -> Int? {
@@ -42,13 +40,10 @@ final class RecallIndex: Sendable {
     // MARK: the apply queue
 
     /// Applies the row changes of a committed transaction.
-    /// - Parameters:
-    ///   - appliedIndex: the index of the last entry that these changes come from.
-    ///   - durableIndex: the index of the last entry that survives a power loss.
-    func apply(_ changes: [RowChange], appliedIndex: UInt64, durableIndex: UInt64) {
+    /// - Parameter appliedIndex: the index of the last entry that these changes come from.
+    func apply(_ changes: [RowChange], appliedIndex: UInt64) {
         let hasVectorChanges = state.withLock { state in
             state.appliedIndex = appliedIndex
-            state.durableIndex = max(state.durableIndex, durableIndex)
             let before = state.models.reduce(0) { $0 + $1.unsavedCount }
             for change in changes { apply(change, &state) }
             return state.models.reduce(0) { $0 + $1.unsavedCount } > before
@@ -70,11 +65,6 @@ final class RecallIndex: Sendable {
         case .recordText, .vectors, .vectorsRemoved: break
         }
         for position in state.models.indices { state.models[position].apply(change, state.directory) }
-    }
-
-    /// Records that all entries through `durableIndex` survive a power loss.
-    func recordDurable(_ durableIndex: UInt64) {
-        state.withLock { $0.durableIndex = max($0.durableIndex, durableIndex) }
     }
 
     // MARK: reads
@@ -116,12 +106,13 @@ final class RecallIndex: Sendable {
     /// Returns a copy-on-write view of the row directory and a model's vectors, so that a long recall never blocks
     /// apply. Apply copies any chunk of about a thousand rows that it modifies in the meantime.
     func view(of tag: String? = nil) -> RecallView {
-        state.withLock { state in
-            guard let position = state.modelIndex(of: tag) else {
-                return RecallView(directory: state.directory, vectors: nil)
-            }
-            let awaiting = state.models[position].awaitingRows(state.directory)
-            return RecallView(directory: state.directory, vectors: state.models[position].vectors, awaiting: awaiting)
+        let (directory, vectors, awaiting) = state.withLock { state -> (RowDirectory, RowVectors?, [Int64]) in
+            guard let position = state.modelIndex(of: tag) else { return (state.directory, nil, []) }
+            return (
+                state.directory, state.models[position].vectors, state.models[position].awaitingRows(state.directory)
+            )
         }
+        let reader = vectors.map { VectorReader($0.index) }
+        return RecallView(directory: directory, vectors: vectors, reader: reader, awaiting: awaiting)
     }
 }

@@ -6,6 +6,7 @@ import VectorIndex
 struct RecallView {
     var directory: RowDirectory
     let vectors: RowVectors?
+    let reader: VectorReader?
     /// The rows without a stored vector that a query embeds on demand.
     var awaiting: [Int64] = []
     /// The vectors that the query supplied for rows in `awaiting`.
@@ -49,7 +50,7 @@ struct RecallView {
     /// Returns the cosine similarity of one of the row's passages, or nil if that has no vector.
     func cosine(_ row: Int64, passage: Int, _ probe: Probe) -> Float? {
         if passage < passagesMax, let slot = vectors?.slots.slot(row, passage: passage), let prepared = probe.prepared {
-            return vectors?.index.score(slot: slot, query: prepared)
+            return reader?.score(slot: slot, query: prepared)
         }
         guard let supplied = late[row], passage < supplied.count, vectors?.has(row) != true else { return nil }
         return [supplied[passage]].cosines(to: probe.vector).first
@@ -79,18 +80,9 @@ struct RecallView {
     }
 
     /// The vector of the row's first passage; nil if it has none.
-    func vector(_ row: Int64) -> [Float]? { vectors?.first(row) ?? late[row]?.first }
-
-    /// Adds `vector(row)` to a sum without copying it.
-    /// - Returns: false if the row has no vector.
-    func addVector(of row: Int64, to sum: inout [Float]) -> Bool {
-        if let slot = vectors?.slots.slot(row) {
-            vectors?.index.addVector(slot: slot, to: &sum)
-            return true
-        }
-        guard let supplied = late[row]?.first else { return false }
-        sum.addElements(of: supplied)
-        return true
+    func vector(_ row: Int64) -> [Float]? {
+        guard let vectors, let slot = vectors.slots.slot(row) else { return late[row]?.first }
+        return reader?.vector(slot: slot).map { Array($0.prefix(vectors.dimension)) }
     }
 
     /// Returns up to `count` rows that pass the filter, nearest first.
@@ -129,7 +121,7 @@ struct RecallView {
         _ query: [Float], count: Int, _ filter: RowFilter, _ vectors: RowVectors
     ) throws(VectorIndexError) -> [NearRow]? {
         let (found, areAll) = try matches(rows: count + Search.spare, vectors) { (wanted) throws(VectorIndexError) in
-            try vectors.index.search(query, count: wanted, breadth: breadth(wanted))
+            try vectors.index.search(query, count: wanted, breadth: breadth(wanted), reader: reader)
         }
         let passing = rows(found, filter)
         return passing.count >= count || areAll ? Array(passing.prefix(count)) : nil
@@ -144,7 +136,8 @@ struct RecallView {
             return key.passage < passagesMax && directory.packed(key.row).map(filter.passes) == true
         }
         let (found, _) = try matches(rows: count, vectors) { (wanted) throws(VectorIndexError) in
-            try vectors.index.search(query, count: wanted, breadth: breadth(wanted), allowed: allowed, later: later)
+            try vectors.index.search(
+                query, count: wanted, breadth: breadth(wanted), allowed: allowed, later: later, reader: reader)
         }
         return Array(rows(found, filter).prefix(count))
     }
@@ -218,7 +211,9 @@ struct NearRow {
 
 extension [Float] {
     mutating func addElements(of other: [Float]) {
-        for index in 0..<Swift.min(count, other.count) { self[index] += other[index] }
+        withUnsafeMutableBufferPointer { sum in
+            for index in 0..<Swift.min(sum.count, other.count) { sum[index] += other[index] }
+        }
     }
 }
 

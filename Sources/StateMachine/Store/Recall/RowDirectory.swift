@@ -60,11 +60,12 @@ struct RowDirectory {
 
     // MARK: changes
 
-    mutating func write(_ row: Int64, _ info: RowAttributes) {
+    /// - Parameter namespace: the number of the row's namespace, if the caller knows it.
+    mutating func write(_ row: Int64, _ info: RowAttributes, namespace: UInt32? = nil) {
         guard row >= 0 else { return }
         let old = packed(row)
         var packed = Packed()
-        packed.namespace = namespaces.add(info.namespace)
+        packed.namespace = namespace ?? namespaces.add(info.namespace)
         packed.tier = info.tier.rawValue
         packed.scopeAndKind = RowScope.number(info.scope) << 1 | (info.isPlainNote ? 1 : 0)
         packed.created = SortableTime.pack(info.createdAt) ?? RowDirectory.unknown
@@ -129,7 +130,8 @@ struct RowDirectory {
     private mutating func link(_ row: Int64) {
         guard var packed = packed(row) else { return }
         var after: Int64 = 0
-        var before = namespaces[packed.namespace].last
+        var entry = namespaces[packed.namespace]
+        var before = entry.last
         var steps = 0
         while before > row, steps < RowDirectory.linkStepsMax, let other = self.packed(before) {
             after = before
@@ -141,8 +143,9 @@ struct RowDirectory {
         set(row, packed)
         if before != 0 { change(before) { $0.next = row } }
         if after != 0 { change(after) { $0.previous = row } }
-        namespaces[packed.namespace].rows += 1
-        if after == 0 { namespaces[packed.namespace].last = row }
+        entry.rows += 1
+        if after == 0 { entry.last = row }
+        namespaces[packed.namespace] = entry
     }
 
     /// Limits the search for a moved row's position. The row is inserted where the search stops, which is acceptable

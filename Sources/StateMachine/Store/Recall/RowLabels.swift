@@ -31,15 +31,26 @@ struct RowLabels {
 
     /// All processes of an author share one label.
     static func author(_ id: String) -> Label {
-        let bytes = id.utf8
-        let suffix = bytes.indices.first { bytes[$0] == UInt8(ascii: ":") && bytes[$0...].starts(with: ":pid-".utf8) }
-        return label("a", bytes[..<(suffix ?? bytes.endIndex)])
+        id.withRawBytes { bytes in
+            let suffix = bytes.indices.first {
+                bytes[$0] == UInt8(ascii: ":") && bytes[$0...].starts(with: ":pid-".utf8)
+            }
+            return label("a", bytes[..<(suffix ?? bytes.endIndex)])
+        }
     }
 
-    private static func labels(of row: RowAttributes) -> Label {
-        var all = [existing] + scope(row.scope) + namespace(row.namespace) + (row.author.map(author) ?? [])
-        let name = row.namespace.utf8
-        for end in name.indices where name[end] == UInt8(ascii: "/") { all += label("b", name[..<end]) }
+    /// Returns the labels that every row of a namespace has.
+    static func labels(inNamespace name: String) -> Label {
+        var all = [existing] + namespace(name)
+        let bytes = name.utf8
+        for end in bytes.indices where bytes[end] == UInt8(ascii: "/") { all += label("b", bytes[..<end]) }
+        return all
+    }
+
+    /// Returns the other labels of a row.
+    static func ownLabels(of row: RowAttributes) -> Label {
+        var all = row.author.map(author) ?? []
+        all.append(Int(RowScope.number(row.scope)))
         for name in row.tags { all += tag(name) }
         return all
     }
@@ -55,24 +66,36 @@ struct RowLabels {
 
     // MARK: changes
 
-    /// Replaces a row's labels.
-    /// - Parameter attributes: nil if the row was removed.
-    mutating func set(_ row: Int64, _ attributes: RowAttributes?, at index: UInt64) {
+    /// Gives a row further labels.
+    mutating func add(_ labels: Label, to row: Int64) {
         guard row >= 0 else { return }
         let (number, offset) = Int(row).quotientAndRemainder(dividingBy: Self.chunkRows)
         while chunks.count <= number { chunks.append([]) }
-        var chunk = exchange(&chunks[number], with: [])
-        if chunk.isEmpty { chunk = Array(repeating: 0, count: Self.sliceCount * Self.sliceWords) }
+        if chunks[number].isEmpty { chunks[number] = Array(repeating: 0, count: Self.sliceCount * Self.sliceWords) }
+        for slice in labels { chunks[number][slice * Self.sliceWords + offset / 64] |= 1 << (offset % 64) }
+    }
+
+    /// Replaces a row's labels.
+    /// - Parameter attributes: nil if the row was removed.
+    mutating func set(_ row: Int64, _ attributes: RowAttributes?, at index: UInt64) {
+        let labels = attributes.map {
+            Self.labels(inNamespace: $0.namespace) + Self.ownLabels(of: $0)
+        }
+        removeLabels(of: row, except: labels ?? [], at: index)
+        if let labels { add(labels, to: row) }
+    }
+
+    private mutating func removeLabels(of row: Int64, except kept: Label, at index: UInt64) {
+        let (number, offset) = Int(row).quotientAndRemainder(dividingBy: Self.chunkRows)
+        guard row >= 0, number < chunks.count, !chunks[number].isEmpty else { return }
         let bit: UInt64 = 1 << (offset % 64)
         func word(_ slice: Int) -> Int { slice * Self.sliceWords + offset / 64 }
-        let slices = attributes.map(Self.labels) ?? []
-        if chunk[word(Self.existing)] & bit != 0 {
-            for slice in 0..<Self.sliceCount where chunk[word(slice)] & bit != 0 && !slices.contains(slice) {
-                chunk[word(slice)] &= ~bit
-                validFrom = max(validFrom, index)
-            }
+        guard chunks[number][word(Self.existing)] & bit != 0 else { return }
+        var chunk = exchange(&chunks[number], with: [])
+        for slice in 0..<Self.sliceCount where chunk[word(slice)] & bit != 0 && !kept.contains(slice) {
+            chunk[word(slice)] &= ~bit
+            validFrom = max(validFrom, index)
         }
-        for slice in slices { chunk[word(slice)] |= bit }
         let hasRows = chunk[(Self.existing * Self.sliceWords)...].prefix(Self.sliceWords).contains { $0 != 0 }
         if hasRows { chunks[number] = chunk }
     }

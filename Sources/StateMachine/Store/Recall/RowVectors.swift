@@ -7,7 +7,7 @@ import VectorIndex
 /// new vector. All vectors must come from one model. They are normalized and padded to the dimension that the kernels
 /// require.
 struct RowVectors {
-    let index: VectorIndex
+    private(set) var index: VectorIndex
     private(set) var slots = SlotTable()
     /// The index's slot count when `slots` was last updated. Later slots may hold newer vectors for rows that `slots`
     /// maps elsewhere.
@@ -22,6 +22,7 @@ struct RowVectors {
         self.index = index
         slotCount = index.slotCount
         dimension = model.dimension
+        for (slot, key) in index.keysBySlot() { slots.set(PassageKey(key), slot) }
     }
 
     var count: Int { slots.count }
@@ -80,31 +81,16 @@ struct RowVectors {
         }
     }
 
-    /// Adds to the slot table a row whose vectors are already in the index.
-    mutating func adopt(_ row: Int64) {
-        for passage in 0..<Passages.vectorsMax {
-            let key = PassageKey(row: row, passage: passage)
-            guard let slot = index.slot(of: key.value) else { return }
-            slots.set(key, slot)
-        }
-    }
-
     /// Switches to another index and its slot table.
     mutating func move(to other: VectorIndex, slots table: SlotTable) {
-        self = RowVectors(VectorModel(tag: "", dimension: dimension), index: other)
+        index = other
+        slotCount = other.slotCount
         slots = table
-    }
-
-    func first(_ row: Int64) -> [Float]? {
-        guard let slot = slots.slot(row) else { return nil }
-        var vector = index.vector(slot: slot)
-        vector.removeLast(vector.count - dimension)
-        return vector
     }
 
     func passages(_ row: Int64) -> [[Float]] {
         var found: [[Float]] = []
-        slots.eachSlot(row) { found.append(Array(index.vector(slot: $0).prefix(dimension))) }
+        slots.eachSlot(row) { found.append(Array(index.vector(slot: $0)?.prefix(dimension) ?? [])) }
         return found
     }
 }

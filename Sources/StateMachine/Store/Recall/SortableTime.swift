@@ -4,10 +4,12 @@
 /// filter must pass equal numbers and compare the full text later.
 enum SortableTime {
     /// - Returns: nil if the text does not start with a timestamp.
-    static func pack(_ text: String) -> UInt64? {
+    static func pack(_ text: String) -> UInt64? { text.withRawBytes(pack(bytes:)) }
+
+    private static func pack(bytes: UnsafeRawBufferPointer) -> UInt64? {
         var packed: UInt64 = 0
         var position = 0
-        for byte in text.utf8 {
+        for byte in bytes {
             if position == 19 { break }
             switch position {
             case 4, 7:

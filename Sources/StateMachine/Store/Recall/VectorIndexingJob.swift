@@ -2,13 +2,13 @@ import Glibc
 import Synchronization
 import VectorIndex
 
-/// The background thread that maintains the vector indexes. It links new vectors into the HNSW graph once a search
-/// wants it, rebuilds an index after many removals, and saves the index file for the next start.
+/// The background thread that maintains the vector indexes. It moves new vectors to their file, links them into the HNSW
+/// graph once a search wants it, rebuilds an index after many removals, and saves the index file for the next start.
 ///
 /// The thread must never block apply or reads. Only `stop` waits for it.
 final class VectorIndexingJob: @unchecked Sendable {
     // Sendable: `thread` is written by `start` and read by `stop`, which the owner calls once each, in that order. Only
-    // the job's thread uses `saveNotBefore` and `compactNotBefore`. The rest is synchronized internally or immutable.
+    // the job's thread uses `compactNotBefore`. The rest is synchronized internally or immutable.
 
     struct Options: Hashable, Sendable {
         /// The number of vectors linked per step, before the thread checks for other work.
@@ -17,8 +17,6 @@ final class VectorIndexingJob: @unchecked Sendable {
         /// vectors if that is more. A growing index thus rewrites each vector only a few times.
         var saveChangesMin = 4_096
         var saveChangesShare = 0.1
-        /// The same fraction for an index without a graph, whose unsaved vectors a start only has to read.
-        var saveChangesShareWithoutGraph = 0.5
         /// The lower threshold for saving at shutdown. Relinking a vector at the next start takes half a millisecond.
         var saveAtEndMin = 256
         /// The delay before a failed save or rebuild is retried.
@@ -34,7 +32,8 @@ final class VectorIndexingJob: @unchecked Sendable {
     private let current: Mutex<RecallIndex?>
     private let lastWarning = Mutex<String?>(nil)
     private var thread: pthread_t?
-    private var saveNotBefore = ContinuousClock.now
+    /// When a failed write may be repeated, by the path of the index file.
+    private let nextWrites = Mutex<[String: ContinuousClock.Instant]>([:])
     private var compactNotBefore = ContinuousClock.now
 
     private let growth: DatabaseGrowth?
@@ -111,16 +110,14 @@ final class VectorIndexingJob: @unchecked Sendable {
 
     private func work(_ recall: RecallIndex, _ index: VectorIndex) -> Bool {
         index.onGraphWanted { [signal] in signal.notify() }
+        if let path = recall.path(of: index) { storeVectors(of: index, beside: path) }
         var linkedCount = 0
         do throws(VectorIndexError) {
-            let requests = recall.state.withLock { state in
-                state.modelIndex(holding: index).map { state.models[$0].rebuildRequests } ?? 0
-            }
             // The rebuild does not wait for an idle period, because there may never be one.
-            if index.needsRebuild || requests > 0, ContinuousClock.now >= compactNotBefore {
+            if index.needsRebuild, ContinuousClock.now >= compactNotBefore {
                 // If the rebuild fails, keep linking into the current index until the retry is due.
                 compactNotBefore = .now + .seconds(options.retrySeconds)
-                let isDone = try compact(recall, index, requests: requests)
+                let isDone = try compact(recall, index)
                 compactNotBefore = .now
                 return isDone
             }
@@ -132,8 +129,7 @@ final class VectorIndexingJob: @unchecked Sendable {
         }
         if index.linkBacklog <= options.linkBatch {
             save(recall, index) { kept in
-                let fraction = index.isGraphWanted ? options.saveChangesShare : options.saveChangesShareWithoutGraph
-                let share = Double(kept.vectors.slots.passageCount) * fraction
+                let share = Double(kept.vectors.slots.passageCount) * options.saveChangesShare
                 return kept.unsavedCount >= max(options.saveChangesMin, Int(share))
             }
         }
@@ -152,8 +148,17 @@ final class VectorIndexingJob: @unchecked Sendable {
         return try index.linkNext(options.linkBatch)
     }
 
-    private func compact(_ recall: RecallIndex, _ index: VectorIndex, requests: Int) throws(VectorIndexError) -> Bool {
-        guard let rebuild = try index.rebuilt(shouldStop: { self.signal.hasEnded }) else { return false }
+    private func compact(_ recall: RecallIndex, _ index: VectorIndex) throws(VectorIndexError) -> Bool {
+        var temporary = recall.path(of: index).map { $0 + ".new" }
+        if let path = temporary, !hasDiskSpace(index.unstoredBytes(beside: path) + index.memory.total, path) {
+            // The copy's vectors then stay in memory, so it waits until it frees as many as it needs.
+            guard index.memory.vectors >= index.liveCount * index.parameters.dimension * 4 else {
+                throw .system("its compaction waits for disk space")
+            }
+            temporary = nil
+        }
+        let rebuild = try index.rebuilt(temporaryPath: temporary) { signal.hasEnded }
+        guard let rebuild else { return false }
         var slots = SlotTable()
         for (slot, key) in rebuild.index.keysBySlot() { slots.set(PassageKey(key), slot) }
         try recall.state.withLock { (state) throws(VectorIndexError) in
@@ -166,31 +171,31 @@ final class VectorIndexingJob: @unchecked Sendable {
             }
             state.models[position].vectors.move(to: finished.index, slots: slots)
             state.models[position].unsavedCount += finished.index.slotCount
-            state.models[position].rebuildRequests -= requests
         }
         return true
     }
 
     private func save(_ recall: RecallIndex, _ index: VectorIndex, if isWorthIt: (ModelVectors) -> Bool) {
         let path = recall.state.withLock { state -> String? in
-            guard let position = state.modelIndex(holding: index), state.models[position].loadedRow == nil,
-                state.models[position].rebuildRequests == 0
+            guard let position = state.modelIndex(holding: index), state.models[position].loadedRow == nil
             else { return nil }
             return isWorthIt(state.models[position]) ? state.models[position].path : nil
         }
-        guard let path, ContinuousClock.now >= saveNotBefore, hasDiskSpace(for: index, path) else { return }
+        guard let path, mayWrite(index.memory.total - index.memory.vectors + index.unstoredBytes(beside: path), path)
+        else { return }
         let taken = recall.state.withLock { state -> (capture: VectorIndexCapture, changes: Int)? in
-            guard let position = state.modelIndex(holding: index) else { return nil }
+            guard let position = state.modelIndex(holding: index), state.models[position].path == path else {
+                return nil
+            }
             let changes = exchange(&state.models[position].unsavedCount, with: 0)
-            return (index.capture(coveredIndex: min(state.durableIndex, state.appliedIndex)), changes)
+            return (index.capture(coveredIndex: state.appliedIndex), changes)
         }
         guard let taken else { return }
         do throws(VectorIndexError) {
             try taken.capture.write(to: path)
         } catch {
             // A failed save only slows down the next start. The first new vector after the delay triggers a retry.
-            recordWarning(error.description)
-            saveNotBefore = .now + .seconds(options.retrySeconds)
+            postponeWrites(to: path, error.description)
             recall.state.withLock { state in
                 if let position = state.modelIndex(holding: index) {
                     state.models[position].unsavedCount += taken.changes
@@ -199,21 +204,34 @@ final class VectorIndexingJob: @unchecked Sendable {
         }
     }
 
-    /// Whether there is enough disk space to save the index. The old and new files coexist during the write.
-    private func hasDiskSpace(for index: VectorIndex, _ path: String) -> Bool {
+    /// Moves an index's vectors out of memory, if there are enough of them. After a failure they stay there. Thread-safe.
+    func storeVectors(of index: VectorIndex, beside path: String) {
+        guard index.shouldStoreVectors(beside: path), mayWrite(index.unstoredBytes(beside: path), path) else { return }
+        do { try index.storeVectors(beside: path) } catch { postponeWrites(to: path, error.description) }
+    }
+
+    private func mayWrite(_ bytes: Int, _ path: String) -> Bool {
+        guard nextWrites.withLock({ $0[path].map { $0 <= .now } ?? true }) else { return false }
+        if hasDiskSpace(bytes, path) { return true }
+        postponeWrites(
+            to: path,
+            """
+            cannot save the vector index to \(path): it needs \(bytes + options.freeBytesMin) bytes of free disk space, \
+            including a reserve of \(options.freeBytesMin >> 20) MiB. New vectors stay in memory
+            """)
+        return false
+    }
+
+    private func hasDiskSpace(_ bytes: Int, _ path: String) -> Bool {
         var status = statvfs()
         guard statvfs(StoreDirectory.parent(of: path), &status) == 0 else { return true }
         let freeBytes = Double(status.f_bavail) * Double(status.f_frsize) - Double(growth?.pendingBytes ?? 0)
-        let wantedBytes = Double(index.memory.total) + Double(options.freeBytesMin)
-        guard freeBytes < wantedBytes else { return true }
-        recordWarning(
-            """
-            cannot save the vector index to \(path): it needs \(Int(wantedBytes)) bytes of free disk space, including \
-            a reserve of \(options.freeBytesMin >> 20) MiB
-            """
-        )
-        saveNotBefore = .now + .seconds(options.retrySeconds)
-        return false
+        return freeBytes >= Double(bytes) + Double(options.freeBytesMin)
+    }
+
+    private func postponeWrites(to path: String, _ reason: String) {
+        recordWarning(reason)
+        nextWrites.withLock { $0[path] = .now + .seconds(options.retrySeconds) }
     }
 
     private func recordWarning(_ text: String) { lastWarning.withLock { $0 = text } }
@@ -221,6 +239,10 @@ final class VectorIndexingJob: @unchecked Sendable {
 
 extension RecallIndex {
     var vectorIndexes: [VectorIndex] { state.withLock { $0.models.map(\.vectors.index) } }
+
+    fileprivate func path(of index: VectorIndex) -> String? {
+        state.withLock { state in state.modelIndex(holding: index).flatMap { state.models[$0].path } }
+    }
 }
 
 extension RecallIndex.State {

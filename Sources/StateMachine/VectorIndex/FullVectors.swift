@@ -1,0 +1,118 @@
+import CChecksum
+import Glibc
+
+/// The single-precision vectors of an index, by slot. The first `storedCount` are in a file, and the rest in memory.
+///
+/// A new vector goes to memory, so an append never waits for the disk, and a full disk only costs memory. The file is
+/// read with `pread` and not mapped, so that a truncated or unreadable file gives an error instead of a signal.
+final class FullVectors: @unchecked Sendable {
+    // Sendable: `state` decides where a slot is, and memory is read under its lock and released after it has changed.
+    // A slot's checksum is written before `state` includes the slot, and again only if the slot is discarded.
+
+    private struct State {
+        var file: OpenFile?
+        var storedCount = 0
+    }
+
+    private static let blockBytes = 256 << 10
+
+    /// The CRC32C of each stored vector. The index file has them, which ties it to the file of the vectors.
+    let checksums: UnsafeMutablePointer<UInt32>
+    private let checksumMemory: ReservedMemory
+    private let memory: ReservedMemory
+    private let vectorBytes: Int
+    private let state = Guarded(State())
+    private let writing = Guarded(())
+
+    init(_ parameters: VectorIndexParameters) throws(VectorIndexError) {
+        vectorBytes = parameters.dimension * 4
+        memory = try ReservedMemory(bytes: parameters.slotsMax * vectorBytes)
+        checksumMemory = try ReservedMemory(bytes: parameters.slotsMax * 4)
+        checksums = checksumMemory.base.assumingMemoryBound(to: UInt32.self)
+    }
+
+    var storedCount: Int { state.withLock { $0.storedCount } }
+    var file: OpenFile? { state.withLock { $0.file } }
+
+    func grow(slots count: Int) throws(VectorIndexError) {
+        try memory.grow(to: count * vectorBytes)
+        try checksumMemory.grow(to: count * 4)
+    }
+
+    /// Sets the vector of a slot that is not published yet.
+    func set(_ slot: Int, to vector: UnsafePointer<Float>) {
+        (memory.base + slot * vectorBytes).copyMemory(from: vector, byteCount: vectorBytes)
+    }
+
+    /// Reads vectors, and verifies those from the file. A discarded one may be zero.
+    func read(
+        _ slots: Range<Int>, into target: UnsafeMutableRawPointer, isDiscarded: (Int) -> Bool
+    ) throws(VectorIndexError) {
+        let (file, stored) = state.withLock { state in
+            let stored = slots.prefix(max(0, state.storedCount - slots.lowerBound))
+            (target + stored.count * vectorBytes).copyMemory(
+                from: memory.base + stored.upperBound * vectorBytes,
+                byteCount: (slots.count - stored.count) * vectorBytes)
+            return (state.file, stored)
+        }
+        guard let file else { return }
+        try file.read(into: target, count: stored.count * vectorBytes, atBytes: stored.lowerBound * vectorBytes)
+        for (position, slot) in stored.enumerated() {
+            let vector = target + position * vectorBytes
+            if mneme_crc32c(0, vector, vectorBytes) == checksums[slot] { continue }
+            guard isDiscarded(slot) else { throw .damaged("checksum mismatch in vector \(slot) of \(file.path)") }
+            memset(vector, 0, vectorBytes)
+        }
+    }
+
+    /// Uses the file of a saved index, whose checksums are loaded, and verifies all of it.
+    func open(_ path: String, count: Int) throws(VectorIndexError) {
+        let file = try OpenFile(path, O_RDWR)
+        state.withLock { $0 = State(file: file, storedCount: count) }
+        try forEachBlock(in: 0..<count, isDiscarded: { _ in false }, { _, _ in })
+    }
+
+    /// Moves the vectors below `count` to a file. If the earlier ones are in another file, they are copied.
+    func store(
+        below count: Int, at path: String, isTemporary: Bool, isDiscarded: (Int) -> Bool
+    ) throws(VectorIndexError) {
+        try writing.withLock { (_) throws(VectorIndexError) in
+            let old = state.withLock { $0 }
+            let kept = old.file?.path == path ? old.file : nil
+            let file = if let kept { kept } else { try OpenFile(creating: path, isTemporary: isTemporary) }
+            let slots = (kept == nil ? 0 : old.storedCount)..<max(count, old.storedCount)
+            do throws(VectorIndexError) { try write(slots, to: file, isDiscarded: isDiscarded) } catch {
+                if kept == nil { unlink(path) }
+                throw error
+            }
+            state.withLock { $0 = State(file: file, storedCount: slots.upperBound) }
+            memory.release(below: slots.upperBound * vectorBytes)
+        }
+    }
+
+    private func write(_ slots: Range<Int>, to file: OpenFile, isDiscarded: (Int) -> Bool) throws(VectorIndexError) {
+        try forEachBlock(in: slots, isDiscarded: isDiscarded) { (block, bytes) throws(VectorIndexError) in
+            for (position, slot) in block.enumerated() {
+                let vector = bytes + position * vectorBytes
+                if isDiscarded(slot) { memset(vector, 0, vectorBytes) }
+                let checksum = mneme_crc32c(0, vector, vectorBytes)
+                if checksums[slot] != checksum { checksums[slot] = checksum }
+            }
+            try file.write(bytes, count: block.count * vectorBytes, atBytes: block.lowerBound * vectorBytes)
+        }
+    }
+
+    private func forEachBlock(
+        in slots: Range<Int>, isDiscarded: (Int) -> Bool,
+        _ body: (Range<Int>, UnsafeMutableRawPointer) throws(VectorIndexError) -> Void
+    ) throws(VectorIndexError) {
+        let bytes = UnsafeMutableRawPointer.allocate(byteCount: Self.blockBytes, alignment: 64)
+        defer { bytes.deallocate() }
+        var rest = slots
+        while case let block = rest.prefix(Self.blockBytes / vectorBytes), !block.isEmpty {
+            try read(block, into: bytes, isDiscarded: isDiscarded)
+            try body(block, bytes)
+            rest.removeFirst(block.count)
+        }
+    }
+}

@@ -1,0 +1,73 @@
+import Foundation
+import Testing
+
+@testable import VectorIndex
+
+/// Single-precision vectors that have left memory. These are so long that a few hundred fill a chunk of memory.
+@Suite struct StoredVectorTests {
+    private static let vectors = TestVectors.clustered(600, dimension: 4_096, seed: 3)
+    private let directory: ScratchDirectory
+    private let index: VectorIndex
+    private var path: String { directory.path + "/index" }
+
+    init() throws {
+        directory = try ScratchDirectory()
+        index = try VectorIndex(parameters: VectorIndexParameters(dimension: 4_096, slotsMax: 1_000))
+        for key in 0..<550 { try index.append(key: Int64(key), vector: Self.vectors[key]) }
+    }
+
+    private func results(of index: VectorIndex, reader: VectorReader? = nil) throws -> [[VectorMatch]] {
+        try Self.vectors[590...].map { try index.search($0, count: 10, reader: reader) }
+    }
+
+    @Test func `scores are the same from memory, a file, a shared reader and a compaction`() throws {
+        let expected = try results(of: index)
+        try index.storeVectors(beside: path)
+        #expect(index.memory.vectors == 0)
+        #expect(try results(of: index) == expected)
+        #expect(try results(of: index, reader: VectorReader(index)) == expected)
+        let copy = try #require(try index.rebuilt(temporaryPath: path + ".new")).index
+        #expect(try String(contentsOfFile: "/proc/self/maps", encoding: .utf8).contains("index.new (deleted)"))
+        #expect(try results(of: copy) == expected)
+        #expect(try results(of: index) == expected)
+        try index.append(key: 550, vector: Self.vectors[550])
+        try index.storeVectors(beside: path + "2")
+        #expect((0...550).allSatisfy { index.vector(slot: $0) == Self.vectors[$0] })
+    }
+
+    @Test func `vectors stay in memory if their file cannot be written`() throws {
+        let expected = try results(of: index)
+        #expect(throws: VectorIndexError.self) { try index.storeVectors(beside: path + "/missing") }
+        #expect(try results(of: index) == expected)
+    }
+
+    @Test(arguments: [false, true]) func `a truncated or changed file is an error`(keepsSize: Bool) throws {
+        try index.save(to: path, coveredIndex: 1)
+        #expect(truncate(path + ".floats", 0) == 0)
+        if keepsSize { #expect(truncate(path + ".floats", 550 * 4_096 * 4) == 0) }
+        #expect(throws: VectorIndexError.self) { try results(of: index) }
+        #expect(throws: VectorIndexError.self) { try VectorIndexFile.open(path) }
+    }
+
+    @Test func `a discarded vector and its code are in no new file, and the graph stays`() throws {
+        let index = try FileTests.sample()
+        func traces(at path: String) throws -> Int {
+            try index.save(to: path, coveredIndex: 1)
+            let data = try Data(contentsOf: URL(filePath: path)) + Data(contentsOf: URL(filePath: path + ".floats"))
+            let forms = [3, 1_010].flatMap { slot in
+                [
+                    FileTests.vectors[slot].withUnsafeBytes { Data($0) },
+                    Data(bytes: index.storage.code(slot), count: 48),
+                ]
+            }
+            return forms.count { data.range(of: $0) != nil }
+        }
+        index.remove(key: 1_010)
+        #expect(try traces(at: path) == 4)
+        index.discardRemovedVectors()
+        #expect(try traces(at: path + "2") == 0)
+        let loaded = try VectorIndexFile.open(path + "2").index
+        #expect(loaded.unlinkedCount == 30)
+        #expect(try FileTests.searchResults(loaded).map(\.first) == FileTests.searchResults(index).map(\.first))
+    }
+}
