@@ -168,8 +168,11 @@ import struct RaftCore.SplitMix64
         let test = try Self.store()
         try Self.fill(test, 0..<40)
         try test.reopen()
+        let view = test.store.index.view()
         #expect(try truncate(Self.file(test) + ".floats", 100) == 0)
-        #expect(throws: StoreError.self) { try Self.nearest(test, 7) }
+        #expect(view.vector(8) == nil)
+        #expect(throws: StoreError.self) { try view.requireReadableVectors() }
+        #expect(!test.store.hasVectors())
         while try test.store.loadVectors() {}
         #expect(test.store.takeVectorWarning()?.contains(".floats ends early") == true)
         #expect(try Self.nearest(test, 7) == "m7")

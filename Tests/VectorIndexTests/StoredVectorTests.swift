@@ -65,6 +65,8 @@ import Testing
         index.remove(key: 1_010)
         #expect(try traces(at: path) == 4)
         index.discardRemovedVectors()
+        try index.overwriteDiscardedVectors(unlessBeside: path + "2")
+        #expect(index.vector(slot: 3) == Array(repeating: 0, count: 48))
         #expect(try traces(at: path + "2") == 0)
         let loaded = try VectorIndexFile.open(path + "2").index
         #expect(loaded.unlinkedCount == 30)

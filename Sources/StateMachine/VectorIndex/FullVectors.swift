@@ -65,11 +65,25 @@ final class FullVectors: @unchecked Sendable {
         }
     }
 
-    /// Uses the file of a saved index, whose checksums are loaded, and verifies all of it.
+    /// Uses the file of a saved index, whose checksums are loaded, and verifies its end.
     func open(_ path: String, count: Int) throws(VectorIndexError) {
         let file = try OpenFile(path, O_RDWR)
         state.withLock { $0 = State(file: file, storedCount: count) }
-        try forEachBlock(in: 0..<count, isDiscarded: { _ in false }, { _, _ in })
+        try verify((0..<count).suffix(VectorIndex.storeBatch)) { _ in false }
+    }
+
+    func verify(_ slots: Range<Int>, isDiscarded: (Int) -> Bool) throws(VectorIndexError) {
+        try forEachBlock(in: slots, isDiscarded: isDiscarded) { _, _ in }
+    }
+
+    /// Overwrites the discarded vectors in the present file, which needs no disk space.
+    func overwrite(where isDiscarded: (Int) -> Bool) throws(VectorIndexError) {
+        try writing.withLock { (_) throws(VectorIndexError) in
+            guard let file else { return }
+            for slot in 0..<storedCount where isDiscarded(slot) {
+                try write(slot..<slot + 1, to: file, isDiscarded: isDiscarded)
+            }
+        }
     }
 
     /// Moves the vectors below `count` to a file. If the earlier ones are in another file, they are copied.
@@ -78,7 +92,7 @@ final class FullVectors: @unchecked Sendable {
     ) throws(VectorIndexError) {
         try writing.withLock { (_) throws(VectorIndexError) in
             let old = state.withLock { $0 }
-            let kept = old.file?.path == path ? old.file : nil
+            let kept = old.file?.path == path && (isTemporary || access(path, F_OK) == 0) ? old.file : nil
             let file = if let kept { kept } else { try OpenFile(creating: path, isTemporary: isTemporary) }
             let slots = (kept == nil ? 0 : old.storedCount)..<max(count, old.storedCount)
             do throws(VectorIndexError) { try write(slots, to: file, isDiscarded: isDiscarded) } catch {

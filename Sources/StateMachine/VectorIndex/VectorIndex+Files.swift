@@ -33,7 +33,25 @@ extension VectorIndex {
         }
     }
 
-    /// Keeps the vectors that were removed so far out of the files at any new path, because a vector reveals much of its
+    /// Reads the whole file of the vectors, so that `damage` is known before a search needs them.
+    public func verifyVectors(shouldStop: () -> Bool) {
+        var rest = 0..<storage.vectors.storedCount
+        while !rest.isEmpty, damage == nil, !shouldStop() {
+            do { try storage.vectors.verify(rest.prefix(Self.storeBatch), isDiscarded: isDiscarded) } catch {
+                recordDamage(error)
+            }
+            rest = rest.dropFirst(Self.storeBatch)
+        }
+    }
+
+    /// Removes the discarded vectors from a file that is not the one beside `path`. It has lost its name, but stays open
+    /// until it can be copied.
+    public func overwriteDiscardedVectors(unlessBeside path: String) throws(VectorIndexError) {
+        guard storage.vectors.file?.path != VectorIndexFile.vectorsPath(beside: path) else { return }
+        try storage.vectors.overwrite(where: isDiscarded)
+    }
+
+    /// Keeps the removed vectors of the present slots out of the files at any new path, because a vector reveals much of its
     /// text. Their slots stay in the graph.
     public func discardRemovedVectors() { discardedBelow.store(slotCount, ordering: .releasing) }
 

@@ -52,6 +52,8 @@ extension VectorIndex {
             }
         }
         let copy = try VectorIndex(parameters: parameters, kernels: kernels)
+        // The directory may be gone later.
+        if let temporaryPath { try copy.storeVectors(beside: temporaryPath, isTemporary: true) }
         var rebuild = VectorIndexRebuild(index: copy, source: self, copied: 0)
         let first = slotCount
         while rebuild.copied < first {

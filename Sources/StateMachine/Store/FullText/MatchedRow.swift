@@ -20,6 +20,7 @@ struct MatchedRow {
     /// Decodes a record of FTS5 that consists of big-endian varints.
     static func numbers(_ record: UnsafeRawBufferPointer) -> [Int] {
         var numbers: [Int] = []
+        numbers.reserveCapacity(record.count)
         var number = 0
         for byte in record {
             number = (number << 7) | Int(byte & 0x7F)

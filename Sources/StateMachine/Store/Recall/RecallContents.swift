@@ -1,3 +1,4 @@
+import Glibc
 import VectorIndex
 
 /// Loads the recall index at startup: the metadata of all rows, and their vectors. Vectors come from the saved index
@@ -118,6 +119,8 @@ struct RecallContents {
             return ExistingIndex(index: opened.index, coveredIndex: opened.coveredIndex)
         } catch {
             warning = "\(path): \(error.description); rebuilding it"
+            // The rebuild may need the space. If this fails, the next save replaces the files.
+            for file in [path, VectorIndexFile.vectorsPath(beside: path)] { unlink(file) }
             return nil
         }
     }

@@ -15,10 +15,10 @@ final class RecallIndex: Sendable {
         /// The index of the last log entry reflected in this state.
         var appliedIndex: UInt64 = 0
 
-        /// Returns the model's position in `models`, or nil if its vectors are not in memory or are still being loaded.
+        /// Returns the model's position in `models`, or nil if its vectors are absent, damaged or still being loaded.
         func modelIndex(of tag: String?) -> Int? {
             let found = models.firstIndex { tag == nil || $0.model.tag == tag }
-            return found.flatMap { models[$0].loadedRow == nil ? $0 : nil }
+            return found.flatMap { models[$0].loadedRow == nil && models[$0].vectors.index.damage == nil ? $0 : nil }
         }
     }
     let state: Mutex<State>

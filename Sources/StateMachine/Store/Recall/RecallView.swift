@@ -85,6 +85,13 @@ struct RecallView {
         return reader?.vector(slot: slot).map { Array($0.prefix(vectors.dimension)) }
     }
 
+    /// A vector that cannot be read counts as absent, so call this before a result is used.
+    func requireReadableVectors() throws(StoreError) {
+        if let damage = vectors?.index.damage {
+            throw StoreError(doing: "read the vectors", message: damage.description)
+        }
+    }
+
     /// Returns up to `count` rows that pass the filter, nearest first.
     func nearest(_ vector: [Float], count: Int, _ filter: RowFilter) throws(StoreError) -> [NearRow] {
         let found = try nearestIndexed(vector, count: count, filter)

@@ -95,6 +95,7 @@ extension StoreReader {
             try addPassages(to: &hits, query, view)
             for id in superseded.reversed() { successors[id] = hits.popLast() }
         }
+        try view.requireReadableVectors()
         var result = RecallResult(selecting: hits, successors: query.isForReranking ? [:] : successors, for: query)
         if query.isForReranking { result.successors = successors }
         result.isHybrid = query.vector != nil

@@ -89,6 +89,9 @@ final class VectorIndexingJob: @unchecked Sendable {
     }
 
     private func run() {
+        // The first signal comes from `serve`. A start verifies only the end of each file of vectors.
+        signal.wait(beyond: 0)
+        for index in current.withLock({ $0 })?.vectorIndexes ?? [] { index.verifyVectors { signal.hasEnded } }
         while !signal.hasEnded {
             let seen = signal.count
             let isBusy = work()
@@ -172,6 +175,8 @@ final class VectorIndexingJob: @unchecked Sendable {
             state.models[position].vectors.move(to: finished.index, slots: slots)
             state.models[position].unsavedCount += finished.index.slotCount
         }
+        // The saved index stops matching the file of the vectors once that is replaced, so both are written together.
+        save(recall, rebuild.index) { _ in true }
         return true
     }
 
@@ -206,12 +211,21 @@ final class VectorIndexingJob: @unchecked Sendable {
 
     /// Moves an index's vectors out of memory, if there are enough of them. After a failure they stay there. Thread-safe.
     func storeVectors(of index: VectorIndex, beside path: String) {
-        guard index.shouldStoreVectors(beside: path), mayWrite(index.unstoredBytes(beside: path), path) else { return }
-        do { try index.storeVectors(beside: path) } catch { postponeWrites(to: path, error.description) }
+        guard index.shouldStoreVectors(beside: path), !isPostponed(path) else { return }
+        do {
+            guard mayWrite(index.unstoredBytes(beside: path), path) else {
+                return try index.overwriteDiscardedVectors(unlessBeside: path)
+            }
+            try index.storeVectors(beside: path)
+        } catch {
+            postponeWrites(to: path, error.description)
+        }
     }
 
+    private func isPostponed(_ path: String) -> Bool { nextWrites.withLock { $0[path].map { $0 > .now } ?? false } }
+
     private func mayWrite(_ bytes: Int, _ path: String) -> Bool {
-        guard nextWrites.withLock({ $0[path].map { $0 <= .now } ?? true }) else { return false }
+        if isPostponed(path) { return false }
         if hasDiskSpace(bytes, path) { return true }
         postponeWrites(
             to: path,
