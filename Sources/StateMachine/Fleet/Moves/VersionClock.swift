@@ -44,7 +44,7 @@ extension Change {
     /// The origin of a change whose memory has moved away. It stays in the audit log, but is no longer history.
     package static let leftBehind = "moved to another shard"
 
-    static let versionSQL = "coalesce(version, number >> \(sequenceBits))"
+    package static let versionSQL = "coalesce(version, number >> \(sequenceBits))"
     package static let isNotCopySQL = "origin IS NOT '\(copied)'"
     package static let isCopiedRemovalSQL = """
         origin = '\(copied)' AND kind NOT IN (\(ChangeKind.stored.rawValue), \(ChangeKind.restored.rawValue))

@@ -28,6 +28,16 @@ extension StoreReader {
             "SELECT number FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1",
             [.text(bare.owned(by: envelope).key), .text(bare.key)]
         ) { $0.int64(0) }
-        return number.map { UInt64(bitPattern: $0) }
+        guard let version = number.map(UInt64.init(bitPattern:)) else { return nil }
+        let offset = try database.versionOffset()
+        guard offset > 0 else { return version }
+        // After a move, outcomes are numbered by the version clock, and only a change tells the index of its entry.
+        let first = try database.row(
+            """
+            SELECT number, \(Change.versionSQL) FROM changes
+            WHERE number >= ?1 AND \(Change.versionSQL) >= ?2 AND \(Change.isNotCopySQL) ORDER BY number LIMIT 1
+            """, [.integer(Change.number(index: version - min(version, offset))), .unsigned(version)]
+        ) { (index: Change.index(ofNumber: $0.int64(0)), version: $0.int64(1)) }
+        return first?.version == number ? first?.index : nil
     }
 }
