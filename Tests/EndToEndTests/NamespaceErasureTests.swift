@@ -41,7 +41,7 @@ struct NamespaceErasureTests {
             """)
     }
 
-    @Test func `in a fleet, a memory that has left stays, and a former shard loses the labels`() async throws {
+    @Test func `in a fleet, a moved subtree is erased, and a memory that has left it stays`() async throws {
         // Tier: push
         try await ProcessFixture.run { fixture in
             for node in 1...2 { try await fixture.startNode(node) }
@@ -52,7 +52,7 @@ struct NamespaceErasureTests {
                 id=$(mneme remember -n org/ann note --json | jq -r .id)
                 mneme delete $id; mneme revert $id; mneme update $id -n org/team
                 mneme remember -n org/ann quokka
-                mneme records put org/ann/quokka key 1
+                mneme records put org/ann/chat key '"quokka"'
                 mneme fleet move org --to s2
                 mneme erase --namespace org/ann --yes 2> said
                 grep "not erased: $id" said

@@ -6,7 +6,7 @@ import Posix
 import StoreAccess
 
 /// Erases a subtree, one shard after the other. That includes the shards which no longer own any of it, because their
-/// audit logs have its labels.
+/// audit logs name its removed memories.
 struct NamespaceErasure {
     let namespace: String
     let cluster: MemoryClient
@@ -47,17 +47,14 @@ struct NamespaceErasure {
     private func erase(_ ids: [String], on shard: MemoryClient, _ reports: inout [ErasureReport]) async throws {
         let progress = ProgressLine()
         defer { progress.finish() }
+        var prefixes = try await recordPrefixes(on: shard.options.shard)
         for (number, id) in ids.enumerated() {
             progress.show("erasing", done: number, of: ids.count, .rows)
+            let hasMore = number + 1 < ids.count || !prefixes.isEmpty
             // An earlier text in the archive has its own id, but is erased with its memory.
-            if let report = try await cluster.erase(id: id, body: ["wait_ms": 0, "more": true]) {
+            if let report = try await cluster.erase(id: id, body: ["wait_ms": 0, "more": .bool(hasMore)]) {
                 reports.append(report)
             }
-        }
-        // A program may have given the whole path as one label.
-        var prefixes = ComposedText.variants(of: namespace).flatMap { name in
-            let labels = name.unicodeScalars.split(separator: "/").map(String.init)
-            return labels.count > 1 ? [labels, [name]] : [labels]
         }
         while let prefix = prefixes.popLast() {
             let hasMore = !prefixes.isEmpty
@@ -68,5 +65,22 @@ struct NamespaceErasure {
             if hasMore { report.document = report.document.adding("similar_spaces", []) }
             reports.append(report)
         }
+    }
+
+    /// Returns the spellings of the namespace as a space of records, of which a shard owns a part.
+    private func recordPrefixes(on shard: String?) async throws -> [[String]] {
+        var prefixes: [[String]] = []
+        for name in ComposedText.variants(of: namespace) {
+            let labels = name.unicodeScalars.split(separator: "/").map(String.init)
+            if try await cluster.onEachShard(within: name, { $0.options.shard }).contains(shard) {
+                prefixes.append(labels)
+            }
+            // A program may have given the whole path as one label, whose namespace has backslashes.
+            guard labels.count > 1 else { continue }
+            let query = JSONObject([("namespaces", [.string(labels.joined(separator: "\\"))])])
+            let owners = try await cluster.document("POST", "/api/v2/owners", body: query).texts("owners")
+            if owners.first == shard { prefixes.append([name]) }
+        }
+        return prefixes
     }
 }
