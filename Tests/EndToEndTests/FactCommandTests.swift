@@ -17,6 +17,20 @@ struct FactCommandTests {
             """)
     }
 
+    @Test func `a shard that has received a subtree says which text is current again`() async throws {
+        try await ProcessFixture.run { fixture in
+            for node in 1...2 { try await fixture.startNode(node) }
+            try await ShellScript.run(
+                """
+                export MNEME_ENDPOINTS=\(fixture.http(1))
+                mneme fleet add s2 \(fixture.http(2))
+                mneme fleet place shop --shard s2
+                old=$(mneme remember -n shop Alpha --json | jq -r .id)
+                says "$old is current again" mneme delete $(mneme correct $old Beta --json | jq -r .id)
+                """, in: fixture.path)
+        }
+    }
+
     @Test func `resolve warns of a winner that expires first`() async throws {
         try await HookMemoryTests().shell(
             """

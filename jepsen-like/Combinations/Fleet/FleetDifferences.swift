@@ -7,7 +7,7 @@ enum FleetDifferences {
         "getCapabilities", "tool memory_capabilities", "getHealth", "getLiveness", "getReadiness", "getMetrics",
         "getMetricsV1", "getNodeMetrics", "getStatus", "getDigests", "getRowDigests", "getBackup", "getFleet",
         "getMove", "listShards", "findOwners", "listAudit", "getFeed", "getFeedQuery", "watch", "listErasures",
-        "getErasure", "listErasable",
+        "getErasure",
     ]
 
     /// These answers describe one shard, or positions in its log (fleet-routing.md).
