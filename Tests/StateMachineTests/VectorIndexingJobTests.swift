@@ -166,10 +166,10 @@ import struct RaftCore.SplitMix64
 
     @Test func `vectors whose file is damaged during use are loaded from the database again`() throws {
         let test = try Self.store()
-        try Self.fill(test, 0..<40)
+        try Self.fill(test, 0..<600)
         try test.reopen()
         let view = test.store.index.view()
-        #expect(try truncate(Self.file(test) + ".floats", 100) == 0)
+        #expect(try truncate(Self.file(test) + ".floats", 0) == 0)
         #expect(view.vector(8) == nil)
         #expect(throws: StoreError.self) { try view.requireReadableVectors() }
         #expect(!test.store.hasVectors())

@@ -6,6 +6,7 @@ take turns. The filled stores are kept, and each run works on copies.
 
 import argparse
 import asyncio
+import ctypes
 import os
 import random
 import shutil
@@ -31,6 +32,8 @@ EMBEDDER_PORT = 25800
 STEP_SECONDS = 3600
 NAMESPACE_SIZE = 1000
 QUESTIONS = 200
+SYS_PROCESS_MADVISE = 440
+MADV_PAGEOUT = 21
 Recall = Callable[[str | None, str], list[str]]
 
 
@@ -117,7 +120,15 @@ class Build:
         self.wait_until_quiet()
 
     def drop_page_cache(self) -> None:
-        """Pages that a process has mapped stay."""
+        pid = self.nodes[0].child.pid
+        process = os.pidfd_open(pid)
+        for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
+            if str(self.data) in line:
+                start, end = (int(address, 16) for address in line.split()[0].split("-"))
+                extent = (ctypes.c_size_t * 2)(start, end - start)
+                if ctypes.CDLL(None).syscall(SYS_PROCESS_MADVISE, process, extent, 1, MADV_PAGEOUT, 0) == -1:
+                    print("million: without CAP_SYS_NICE, mapped files stay in the page cache", file=sys.stderr)
+        os.close(process)
         for path in filter(Path.is_file, self.data.rglob("*")):
             with path.open() as file:
                 os.fsync(file)
@@ -251,9 +262,7 @@ def compare(builds: list[Build], peers: dict[str, Recall], count: int) -> None:
     each(Build.wait_until_quiet)
     each(Build.drop_page_cache)
     show("Recall in a namespace, cold", time_recalls(recalls, count, is_wide=False, rounds=1))
-    # With the other build, these keep every core busy.
-    spinners = len(os.sched_getaffinity(0)) - (len(builds) - 1)
-    busy = [Process(builds[0].sandbox, "sh", "-c", "while :; do :; done") for _ in range(spinners)]
+    busy = [Process(builds[0].sandbox, "sh", "-c", "while :; do :; done") for _ in os.sched_getaffinity(0)]
     step("`mneme backup`, on busy cores", Build.back_up, has_client=True)
     step("`mneme erase`, on busy cores", Build.erase, has_client=True)
     for process in busy:

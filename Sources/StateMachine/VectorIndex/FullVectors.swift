@@ -1,27 +1,24 @@
 import CChecksum
+import CVectorKernels
 import Glibc
+import Synchronization
 
 /// The single-precision vectors of an index, by slot. The first `storedCount` are in a file, and the rest in memory.
 ///
 /// A new vector goes to memory, so an append never waits for the disk, and a full disk only costs memory. The file is
-/// read with `pread` and not mapped, so that a truncated or unreadable file gives an error instead of a signal.
+/// then mapped in its place. Every read goes through `read`, so that a damaged file gives an error and no signal.
 final class FullVectors: @unchecked Sendable {
-    // Sendable: `state` decides where a slot is, and memory is read under its lock and released after it has changed.
-    // A slot's checksum is written before `state` includes the slot, and again only if the slot is discarded.
+    // Sendable: a slot's bytes and checksum are written before `stored` includes it, and again only if it is discarded.
 
-    private struct State {
-        var file: OpenFile?
-        var storedCount = 0
-    }
-
-    private static let blockBytes = 256 << 10
+    private static let blockBytes = 128 << 10
 
     /// The CRC32C of each stored vector. The index file has them, which ties it to the file of the vectors.
     let checksums: UnsafeMutablePointer<UInt32>
     private let checksumMemory: ReservedMemory
     private let memory: ReservedMemory
     private let vectorBytes: Int
-    private let state = Guarded(State())
+    private let stored = Atomic(0)
+    private let mappedFile = Guarded<OpenFile?>(nil)
     private let writing = Guarded(())
 
     init(_ parameters: VectorIndexParameters) throws(VectorIndexError) {
@@ -31,8 +28,8 @@ final class FullVectors: @unchecked Sendable {
         checksums = checksumMemory.base.assumingMemoryBound(to: UInt32.self)
     }
 
-    var storedCount: Int { state.withLock { $0.storedCount } }
-    var file: OpenFile? { state.withLock { $0.file } }
+    var storedCount: Int { stored.load(ordering: .acquiring) }
+    var file: OpenFile? { mappedFile.withLock { $0 } }
 
     func grow(slots count: Int) throws(VectorIndexError) {
         try memory.grow(to: count * vectorBytes)
@@ -44,23 +41,26 @@ final class FullVectors: @unchecked Sendable {
         (memory.base + slot * vectorBytes).copyMemory(from: vector, byteCount: vectorBytes)
     }
 
+    /// Starts to load a vector into the processor's cache. This cannot fault.
+    func prefetch(_ slot: Int) {
+        mneme_prefetch(memory.base + slot * vectorBytes, vectorBytes)
+        mneme_prefetch(checksums + slot, 4)
+    }
+
     /// Reads vectors, and verifies those from the file. A discarded one may be zero.
     func read(
         _ slots: Range<Int>, into target: UnsafeMutableRawPointer, isDiscarded: (Int) -> Bool
     ) throws(VectorIndexError) {
-        let (file, stored) = state.withLock { state in
-            let stored = slots.prefix(max(0, state.storedCount - slots.lowerBound))
-            (target + stored.count * vectorBytes).copyMemory(
-                from: memory.base + stored.upperBound * vectorBytes,
-                byteCount: (slots.count - stored.count) * vectorBytes)
-            return (state.file, stored)
+        let checked = slots.prefix(max(0, storedCount - slots.lowerBound))
+        guard mneme_copy_mapped(target, memory.base + bytes(of: slots).lowerBound, bytes(of: slots).count) != 0 else {
+            throw .damaged("\(file?.path ?? "") ends early or cannot be read")
         }
-        guard let file else { return }
-        try file.read(into: target, count: stored.count * vectorBytes, atBytes: stored.lowerBound * vectorBytes)
-        for (position, slot) in stored.enumerated() {
+        for (position, slot) in checked.enumerated() {
             let vector = target + position * vectorBytes
             if mneme_crc32c(0, vector, vectorBytes) == checksums[slot] { continue }
-            guard isDiscarded(slot) else { throw .damaged("checksum mismatch in vector \(slot) of \(file.path)") }
+            guard isDiscarded(slot) else {
+                throw .damaged("checksum mismatch in vector \(slot) of \(file?.path ?? "")")
+            }
             memset(vector, 0, vectorBytes)
         }
     }
@@ -68,7 +68,9 @@ final class FullVectors: @unchecked Sendable {
     /// Uses the file of a saved index, whose checksums are loaded, and verifies its end.
     func open(_ path: String, count: Int) throws(VectorIndexError) {
         let file = try OpenFile(path, O_RDWR)
-        state.withLock { $0 = State(file: file, storedCount: count) }
+        let lastPage = ReservedMemory.pageStart(count * vectorBytes)
+        try file.read(into: memory.base + lastPage, count: count * vectorBytes - lastPage, atBytes: lastPage)
+        try use(file, for: 0..<count)
         try verify((0..<count).suffix(VectorIndex.storeBatch)) { _ in false }
     }
 
@@ -91,17 +93,25 @@ final class FullVectors: @unchecked Sendable {
         below count: Int, at path: String, isTemporary: Bool, isDiscarded: (Int) -> Bool
     ) throws(VectorIndexError) {
         try writing.withLock { (_) throws(VectorIndexError) in
-            let old = state.withLock { $0 }
-            let kept = old.file?.path == path && (isTemporary || access(path, F_OK) == 0) ? old.file : nil
+            let kept = self.file?.path == path && (isTemporary || access(path, F_OK) == 0) ? self.file : nil
             let file = if let kept { kept } else { try OpenFile(creating: path, isTemporary: isTemporary) }
-            let slots = (kept == nil ? 0 : old.storedCount)..<max(count, old.storedCount)
+            let slots = (kept == nil ? 0 : storedCount)..<max(count, storedCount)
             do throws(VectorIndexError) { try write(slots, to: file, isDiscarded: isDiscarded) } catch {
                 if kept == nil { unlink(path) }
                 throw error
             }
-            state.withLock { $0 = State(file: file, storedCount: slots.upperBound) }
-            memory.release(below: slots.upperBound * vectorBytes)
+            try use(file, for: slots)
         }
+    }
+
+    private func use(_ file: OpenFile, for slots: Range<Int>) throws(VectorIndexError) {
+        try memory.map(file, bytes: bytes(of: slots))
+        mappedFile.withLock { $0 = file }
+        stored.store(slots.upperBound, ordering: .releasing)
+    }
+
+    private func bytes(of slots: Range<Int>) -> Range<Int> {
+        slots.lowerBound * vectorBytes..<slots.upperBound * vectorBytes
     }
 
     private func write(_ slots: Range<Int>, to file: OpenFile, isDiscarded: (Int) -> Bool) throws(VectorIndexError) {
@@ -124,6 +134,7 @@ final class FullVectors: @unchecked Sendable {
         defer { bytes.deallocate() }
         var rest = slots
         while case let block = rest.prefix(Self.blockBytes / vectorBytes), !block.isEmpty {
+            memory.advise(MADV_WILLNEED, bytes: self.bytes(of: block))
             try read(block, into: bytes, isDiscarded: isDiscarded)
             try body(block, bytes)
             rest.removeFirst(block.count)

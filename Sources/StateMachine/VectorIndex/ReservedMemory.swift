@@ -49,22 +49,37 @@ final class ReservedMemory: @unchecked Sendable {
         usableBytes = wanted
     }
 
-    /// Frees the whole chunks within the first `bytes`, which must not be read again. A failure only costs memory.
-    func release(below bytes: Int) { _ = madvise(base, bytes / Self.chunkBytes * Self.chunkBytes, MADV_DONTNEED) }
+    /// Replaces usable memory by the same bytes of a file, which the kernel can evict. Both bounds are rounded down to
+    /// pages. Other threads may read those pages meanwhile, but must not write them.
+    func map(_ file: OpenFile, bytes: Range<Int>) throws(VectorIndexError) {
+        defer { extendLifetime(file) }
+        let start = Self.pageStart(bytes.lowerBound)
+        let count = Self.pageStart(bytes.upperBound) - start
+        guard count > 0 else { return }
+        let flags = MAP_PRIVATE | MAP_FIXED | Self.noReserve
+        guard mmap(base + start, count, PROT_READ | PROT_WRITE, flags, file.descriptor, off_t(start)) == base + start
+        else {
+            throw VectorIndexFile.failure("map \(file.path)")
+        }
+        advise(MADV_RANDOM, bytes: start..<start + count)
+    }
 
-    /// Replaces the whole chunks within the first `bytes` by a mapped copy, which the kernel can evict. Other threads may
-    /// read them meanwhile, but must not write them. The copy has no name, so nobody can truncate it.
+    /// Advice is optional, so failure is ignored.
+    func advise(_ advice: Int32, bytes: Range<Int>) {
+        let start = Self.pageStart(bytes.lowerBound)
+        _ = madvise(base + start, bytes.upperBound - start, advice)
+    }
+
+    static func pageStart(_ offset: Int) -> Int { offset - offset % Int(getpagesize()) }
+
+    /// Moves the whole chunks within the first `bytes` to a mapped file. It has no name, so nobody can truncate it.
     func pageOut(below bytes: Int, to path: String) throws(VectorIndexError) {
         let count = bytes / Self.chunkBytes * Self.chunkBytes
         guard count > 0 else { return }
         let file = try OpenFile(creating: path, isTemporary: true)
-        defer { extendLifetime(file) }
         try file.write(base, count: count, atBytes: 0)
         try file.sync()
-        let flags = MAP_PRIVATE | MAP_FIXED | Self.noReserve
-        guard mmap(base, count, PROT_READ | PROT_WRITE, flags, file.descriptor, 0) == base else {
-            throw VectorIndexFile.failure("map \(path)")
-        }
+        try map(file, bytes: 0..<count)
     }
 
     /// MADV_HUGEPAGE, which not every C library module exports.

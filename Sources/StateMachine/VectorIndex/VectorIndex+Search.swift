@@ -207,9 +207,15 @@ extension VectorIndex {
     func rank(_ query: ExactQuery, slots: [Int], wanted: Int) -> [VectorMatch] {
         var matches: [VectorMatch] = []
         matches.reserveCapacity(slots.count)
-        // A slot may have been removed after the search found it.
-        for slot in slots where !storage.isRemoved(slot) {
-            guard let score = query.score(slot) else { continue }
+        for (index, slot) in slots.enumerated() {
+            // Loading a later vector overlaps with the arithmetic for this one.
+            if index + 2 < slots.count {
+                mneme_prefetch(storage.tombstones + slots[index + 2], 1)
+                mneme_prefetch(storage.keys + slots[index + 2], MemoryLayout<Int64>.size)
+                storage.vectors.prefetch(slots[index + 2])
+            }
+            // The slot may have been removed after the search found it.
+            guard !storage.isRemoved(slot), let score = query.score(slot) else { continue }
             matches.append(VectorMatch(key: storage.keys[slot], slot: slot, score: score))
         }
         sort(&matches, wanted: wanted)

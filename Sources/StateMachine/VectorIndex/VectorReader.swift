@@ -2,19 +2,18 @@ import CVectorKernels
 
 /// Reads the single-precision vectors for one query, which uses most of them several times.
 public final class VectorReader {
-    private static let countMax = 1_024
-
     private let index: VectorIndex
-    private var vectors: [Int: [Float]] = [:]
+    /// A slot has one place here, which it takes from any other.
+    private var recent = [(slot: Int, vector: [Float])?](repeating: nil, count: 1_021)
 
     public init(_ index: VectorIndex) { self.index = index }
 
     /// See `VectorIndex.vector(slot:)`.
     public func vector(slot: Int) -> [Float]? {
-        if let known = vectors[slot] { return known }
-        if vectors.isEmpty { vectors.reserveCapacity(Self.countMax / 4) }
-        let vector = index.vector(slot: slot)
-        if vectors.count < Self.countMax { vectors[slot] = vector }
+        let place = slot % recent.count
+        if let known = recent[place], known.slot == slot { return known.vector }
+        guard let vector = index.vector(slot: slot) else { return nil }
+        recent[place] = (slot, vector)
         return vector
     }
 

@@ -43,6 +43,9 @@ const mneme_vector_kernels *mneme_vector_kernels_best(void);
 /// code[d] = round(vector[d] * scale) clamped to -127...127, plus 128; ties to even.
 void mneme_quantize(const float *vector, float scale, size_t dimension, uint8_t *code);
 
+/// Like `memcpy`, but returns 0 if a page of a mapped file cannot be read, and otherwise 1.
+int mneme_copy_mapped(void *target, const void *source, size_t bytes);
+
 /// The end of a list of links that is not full.
 #define MNEME_NO_LINK UINT32_MAX
 
