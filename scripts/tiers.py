@@ -47,7 +47,7 @@ SCRIPTS = {
         "python3 -m venv .build/other-stores && "
         ".build/other-stores/bin/pip install --quiet $(sed -En 's/^(chromadb|mem0ai)[^=]*/\\1/p' "
         "bench/locomo/requirements.txt) && "
-        '.build/other-stores/bin/python Tests/Integration/ExternalTools/other_stores.py "$MNEME_EXECUTABLE"'),
+        '.build/other-stores/bin/python Tests/Integration/ExternalTools/import_recipes.py "$MNEME_EXECUTABLE"'),
     "deployments": ("release", 'python3 Tests/Integration/Recovery/deployments.py "$MNEME_EXECUTABLE"'),
     "recovery-recipes": ("release", 'python3 Tests/Integration/Recovery/machines.py "$MNEME_EXECUTABLE"'),
     "fleet-rehearsal": ("release", 'python3 Tests/Integration/Recovery/rehearsal.py "$MNEME_EXECUTABLE"'),

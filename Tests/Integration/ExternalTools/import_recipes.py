@@ -1,4 +1,6 @@
 """Runs the guide's recipes for other stores, with the real mem0 and Chroma. The argument is the executable."""
+# The linters run without these packages.
+# mypy: disable-error-code=import
 import json
 import os
 import re
@@ -12,7 +14,7 @@ GUIDE = Path("docs/guide/importing.md").read_text().partition("## Coming from an
 USERS = ["ann", "ann/b"]
 
 
-def fill_mem0():
+def fill_mem0() -> object:
     import mem0
     from mem0.embeddings.mock import MockEmbeddings
 
@@ -28,7 +30,7 @@ def fill_mem0():
     return memory
 
 
-def fill_chroma():
+def fill_chroma() -> object:
     import chromadb
 
     collection = chromadb.EphemeralClient(chromadb.Settings(anonymized_telemetry=False)).create_collection("facts")
@@ -38,7 +40,7 @@ def fill_chroma():
     return collection
 
 
-def check():
+def check() -> None:
     scope = {"json": json, "users": USERS, "memory": fill_mem0(), "collection": fill_chroma()}
     Path("memory.jsonl").write_text(
         '{"type":"entity","name":"Shop","entityType":"service","observations":["Runs on port 80"]}\n'
