@@ -119,6 +119,12 @@ class Build:
         self.wait_for_vectors(lambda vectors: vectors["unlinked"] == 0)
         self.wait_until_quiet()
 
+    def fill_page_cache(self) -> None:
+        for path in filter(Path.is_file, (self.data / "store").rglob("*")):
+            with path.open("rb") as file:
+                while file.read(1 << 20):
+                    pass
+
     def drop_page_cache(self) -> None:
         pid = self.nodes[0].child.pid
         process = os.pidfd_open(pid)
@@ -249,7 +255,9 @@ def compare(builds: list[Build], peers: dict[str, Recall], count: int) -> None:
     step("Start without an index file", Build.start)
     each(Build.wait_until_quiet)
     step("Building the graph", Build.build_graph, has_client=True)
+    each(Build.fill_page_cache)
     show("Recall in a namespace", time_recalls(recalls | peers, count, is_wide=False, rounds=3))
+    each(Build.fill_page_cache)
     show("Recall over all", time_recalls(recalls, count, is_wide=True, rounds=2))
     step("Steady", lambda _: time.sleep(5))
     step("`mneme stats`", lambda build: build.run("stats"))
