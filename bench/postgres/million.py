@@ -147,11 +147,7 @@ class Build:
     def add_node(self) -> None:
         self.serve(f"--join=http://127.0.0.1:{self.port}", "--learner", f"--raft-port={free_port()}", port=free_port())
         self.wait_for_vectors(lambda vectors: vectors["count"] >= self.count)
-
-    def remove_node(self) -> None:
-        self.nodes[-1].kill()
-        shutil.rmtree(self.nodes.pop().data)
-        self.run("cluster", "remove", "2")
+        self.nodes[-1].logged("installed a snapshot")
 
     def back_up(self) -> None:
         self.run("backup", "backup.tar")
@@ -263,8 +259,6 @@ def compare(builds: list[Build], peers: dict[str, Recall], count: int) -> None:
     step("`mneme stats`", lambda build: build.run("stats"))
     step("`mneme doctor`", lambda build: build.run("doctor"))
     step("Lists and a search", Build.list_all)
-    step("A second node joins", Build.add_node, has_client=True)
-    each(Build.remove_node)
     each(Build.kill)
     step("Start after a kill", Build.start)
     each(Build.wait_until_quiet)
@@ -276,6 +270,8 @@ def compare(builds: list[Build], peers: dict[str, Recall], count: int) -> None:
     for process in busy:
         process.kill()
     step("Work after the erasure", Build.wait_until_quiet, has_client=True)
+    # The erasure has removed the log, so the new node needs a snapshot.
+    step("A second node joins", Build.add_node, has_client=True)
 
 
 def main() -> int:
