@@ -116,11 +116,11 @@ extraVolumes: []
 extraVolumeMounts: []
 initContainers: []
 
-# Enough for a trial with a few thousand memories. For more, see "Memory" in docs/operations/running.md.
+# Enough for 100,000 short memories. For more, see "Memory" in docs/operations/running.md.
 resources:
   requests:
     cpu: 250m
-    memory: 512Mi
+    memory: 768Mi
 
 podLabels: {}
 podAnnotations: {}
