@@ -248,7 +248,8 @@ def node(call):
     call("forgetPeer", address="unknown", expect=[404])
     call("useModel", {"name": "e5-small-v2"}, expect=[409])
     assert "lack" in call("useModel", {"name": "e5-small-v2", "force": True})["warning"]
-    assert call("checkModel")["next"].startswith("e5-small-v2")
+    # The next node reports its own state, and may not have applied the change yet.
+    until("the next model", lambda: (call("checkModel")["next"] or "").startswith("e5-small-v2"))
     assert call("clearModel")["cleared"]
     assert call("getStatus")["model"]["nodes"]
 
