@@ -28,7 +28,7 @@ struct CleanCopy {
         if try Meta.read(source).has(.externalVectors) { try target.execute(TextIndexChanges.journalDefinition) }
         for table in objects where table.isTable && table.name != Self.textIndex { try copyRows(table.name, check) }
         try source.execute("COMMIT")
-        // Sorting an index's keys takes a third of the time of inserting them, but holds them in memory. These are short.
+        // Sorting the keys is faster than inserting them, but holds them in memory. These tables have short keys.
         for index in objects where index.isDeferred {
             try check()
             try target.execute(index.definition)

@@ -72,7 +72,7 @@ final class ReservedMemory: @unchecked Sendable {
 
     static func pageStart(_ offset: Int) -> Int { offset - offset % Int(getpagesize()) }
 
-    /// Moves the whole chunks within the first `bytes` to a mapped file. It has no name, so nobody can truncate it.
+    /// Moves the whole chunks within the first `bytes` to a mapped file. It is unlinked, so it cannot be truncated.
     func pageOut(below bytes: Int, to path: String) throws(VectorIndexError) {
         let count = bytes / Self.chunkBytes * Self.chunkBytes
         guard count > 0 else { return }
