@@ -9,7 +9,7 @@ from playwright.sync_api import expect, sync_playwright
 SITE = Path(__file__).resolve().parents[3] / ".build/site"
 SEARCHES = {
     "slow disk": "operations/monitoring",
-    "restore": "operations/backup",
+    "restore": "operations/recovery",
     "erase": "guide/history",
     "if_version": "guide/working-together",
 }
