@@ -1,4 +1,4 @@
-"""Types the commands and programs of the README and the tutorial into a terminal, in order, and checks their results.
+"""Types the commands and programs of the README, the tutorial and the concepts into a terminal, and checks them.
 
 They use the default ports, so this needs a network namespace. Each page starts with an empty home.
 """
@@ -19,27 +19,20 @@ from processes import MNEME, ROOT, Process, Sandbox, until  # noqa: E402
 
 PYTHON = ROOT / ".build/python/bin/python"
 # Builds, installations and campaigns have their own steps.
-SKIPPED = r"make (test|faults|chaos|packages|wheel)|sudo apt install|pip install"
+SKIPPED = r"make (test|faults|chaos|packages)|sudo apt install"
 WITHOUT_BUILD = {"make demo": "mneme demo", "make example": f"{PYTHON} -B -u {ROOT}/examples/team/agents.py"}
 # What the text claims of the commands whose output it does not show.
 CLAIMS = {
     "make demo": "acknowledged memories are on all 3 nodes",
-    "curl -s localhost:9078": '"title":"Code review"',
+    "curl -s localhost:9078": '"id":',
     "curl -s 'localhost:9079": "Ada reviews the parser",
     "mneme remember": "remembered",
     "mneme recall": "We deploy on Tuesdays",
     "mneme model fetch": "ms-marco",
     "mneme mcp install": '"args": ["mcp", "--profile", "agent"]',
-    "mneme console": "http://127.0.0.1",
-    ".build/debug/mneme cluster up": "http://127.0.0.1:9079",
+    "export PATH": "",
+    "mneme cluster up": "http://127.0.0.1:9079",
 }
-GRAPH = """
-from langgraph.graph import MessagesState, StateGraph
-builder = StateGraph(MessagesState).add_node("listen", lambda state: {}).set_entry_point("listen")
-%s
-for text in "one", "two":
-    print(len(graph.invoke({"messages": [text]}, {"configurable": {"thread_id": "t"}})["messages"]))
-"""
 ID = r"\b[0-9a-f]{8}\b"
 
 
@@ -64,7 +57,6 @@ class Reader:
     def __init__(self, sandbox):
         self.sandbox = sandbox
         self.cluster = None
-        self.program = ""
         # The short ids of the page, and those of this run.
         self.ids = {}
         programs = sandbox.home / ".build/debug"
@@ -86,10 +78,10 @@ class Reader:
 
     def type(self, command):
         print("$", command, flush=True)
-        if "cluster up" in command or command == "mneme console":
+        if "cluster up" in command:
             process = Process(self.sandbox, "bash", "-c", f". ~/state; exec {command}")
             process.logged("/console/")
-            self.cluster = process if "cluster up" in command else self.cluster
+            self.cluster = process
             return process.log()
         if "LEADER_PID" in command:
             [leader] = re.findall(r"(\d) +voter +leader", self.run("mneme cluster status"))
@@ -118,9 +110,8 @@ class Reader:
             assert claim in output, output
 
     def python(self, block):
-        self.program += GRAPH % block if "builder" in block else block
-        output = self.run(f"{PYTHON} -c {shlex.quote(self.program)} 2> /dev/null")
-        assert output == "We deploy on Tuesdays\n" + "1\n2\n" * ("builder" in block), output
+        output = self.run(f"{PYTHON} -c {shlex.quote(block)} 2> /dev/null")
+        assert output == "We deploy on Tuesdays\n", output
 
     def ts(self, block):
         shutil.copytree(ROOT / "clients/typescript", self.sandbox.home / "node_modules/mnemedb")
@@ -135,13 +126,13 @@ class Reader:
                 self.stop_cluster()
             elif language not in ("text", "diff"):
                 getattr(self, language or "sh")(block)
-        assert self.cluster.child.returncode is not None, "the page has not stopped its cluster"
+        assert not self.cluster or self.cluster.child.returncode is not None, "the page has not stopped its cluster"
 
 
 assert os.getpid() == 1, "this needs its own namespaces: run `make check-all ARGUMENTS=first-steps`"
 subprocess.run("ip link set lo up".split(), check=True)
 threading.Thread(target=http.server.ThreadingHTTPServer(("127.0.0.1", 8000), Mirror).serve_forever, daemon=True).start()
-for name in "README.md", "docs/guide/getting-started.md":
+for name in "README.md", "docs/guide/getting-started.md", "docs/guide/concepts.md":
     with Sandbox() as home:
         Reader(home).follow(name)
-print("The README and the tutorial give the results that they show.")
+print("The README, the tutorial and the concepts give the results that they show.")
