@@ -32,9 +32,13 @@ import mnemedb
 from mnemedb.langgraph import Checkpointer, Store
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Tests/Integration"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from processes import Node, Sandbox, free_port  # noqa: E402
+from ratios import paired_ratio  # noqa: E402
 
 Operation = Callable[[], object]
+# The milliseconds of each call, by round.
+Rounds = list[list[float]]
 
 USERS, KINDS, TURNS = 10, 20, 10
 WORDS = """apple autumn bicycle book bread bridge budget cat coffee concert contract daughter dentist dinner doctor
@@ -87,28 +91,31 @@ def postgres(directory: Path) -> Iterator[str]:
         run("pg_ctl", "stop", "--mode=fast")
 
 
-def alternate(operations: list[Operation], options: argparse.Namespace, calls: int = 1) -> list[list[float]]:
-    """Returns the sorted milliseconds of each operation. They take turns, in runs of a multiple of `calls`."""
-    times: list[list[float]] = [[] for _ in operations]
+def alternate(operations: list[Operation], options: argparse.Namespace, calls: int = 1) -> list[Rounds]:
+    """Returns the times of each operation. They take turns, in runs of a multiple of `calls`."""
+    times: list[Rounds] = [[] for _ in operations]
     for operation, _ in itertools.product(operations, range(calls)):
         operation()
     for number in range(options.rounds):
-        for operation, samples in list(zip(operations, times))[:: -1 if number % 2 else 1]:
+        for operation, rounds in list(zip(operations, times))[:: -1 if number % 2 else 1]:
+            samples: list[float] = []
             end = time.perf_counter() + options.seconds
-            while (began := time.perf_counter()) < end or len(samples) % calls:
+            while (began := time.perf_counter()) < end or not samples or len(samples) % calls:
                 operation()
                 samples.append((time.perf_counter() - began) * 1000)
-    return [sorted(samples) for samples in times]
+            rounds.append(samples)
+    return times
 
 
 def print_head(*columns: str) -> None:
     print(f"\n| p50 / p95 ms | {' | '.join(columns)} | ratio of p50 |\n|---|---:|---:|---:|")
 
 
-def print_row(name: str, times: list[list[float]]) -> None:
-    medians = [statistics.median(samples) for samples in times]
-    cells = (f"{median:.2f} / {samples[int(len(samples) * 0.95)]:.2f}" for median, samples in zip(medians, times))
-    print(f"| {name} | {' | '.join(cells)} | {medians[1] / medians[0]:.2f} |", flush=True)
+def print_row(name: str, times: list[Rounds]) -> None:
+    pooled = (sorted(itertools.chain(*rounds)) for rounds in times)
+    cells = (f"{statistics.median(samples):.2f} / {samples[int(len(samples) * 0.95)]:.2f}" for samples in pooled)
+    first, second = ([statistics.median(samples) for samples in rounds] for rounds in times)
+    print(f"| {name} | {' | '.join(cells)} | {paired_ratio(second, first)} |", flush=True)
 
 
 def store_operations(store: BaseStore, count: int) -> dict[str, Operation]:

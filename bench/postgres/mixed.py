@@ -33,7 +33,9 @@ import rows
 import uvloop  # type: ignore[import-not-found, unused-ignore]
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Tests/Integration"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from processes import MNEME, Cluster, Node, Sandbox, free_port, request  # noqa: E402
+from ratios import paired_ratio  # noqa: E402
 
 BENCH = Path(__file__).resolve().parent.parent
 BATCH = 500
@@ -423,7 +425,7 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
     print("|---:|---|" + "---:|" * 8)
     for (count, name), rounds in results.items():
         own = rates(count, name)
-        ratio = statistics.median(own) / statistics.median(rates(count, reference))
+        ratio = "-" if name == reference else paired_ratio(own, rates(count, reference))
         recalls = [value for result in rounds for value in result.recalls]
         stores = [value for result in rounds for value in result.stores]
         places = [value for result in rounds for value in result.places]
@@ -432,7 +434,7 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
         warm = rounds[1:] or rounds
         busiest = sum(max(result.server_seconds) for result in warm) / sum(result.requests for result in warm)
         print(
-            f"| {count} | {name} | {statistics.median(own):.0f} ({min(own):.0f} to {max(own):.0f}) | {ratio:.2f} "
+            f"| {count} | {name} | {statistics.median(own):.0f} ({min(own):.0f} to {max(own):.0f}) | {ratio} "
             f"| {latency(recalls)} | {latency(stores)} | {processor * 1000:.2f} | {found} "
             f"| {busiest * 1000:.2f} | {own[0]:.0f}, {latency(rounds[0].recalls)} |"
         )
