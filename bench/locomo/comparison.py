@@ -27,9 +27,9 @@ def main(executable: str) -> None:
         sandbox.kill_all()
 
         for open_store in other_stores.open_chroma, other_stores.open_mem0, other_stores.open_lancedb:
-            load = open_store(sandbox.home)
+            load = open_store(sandbox.home, conversations)
             start = time.monotonic()
-            searches = load(conversations)
+            searches = load()
             seconds = time.monotonic() - start
             for name, search in searches.items():
                 report(name, search, seconds)

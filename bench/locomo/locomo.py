@@ -30,12 +30,19 @@ class Turn:
     id: str
     speaker: str
     date: str
-    content: str
+    text: str
+    # The description of the turn's photo, or empty.
+    caption: str
+
+    @property
+    def content(self) -> str:
+        return f"{self.speaker}: {self.text} {self.caption}".strip()
 
     @property
     def dated(self) -> str:
-        """The text for a store without titles."""
-        return f"{self.date} {self.content}"
+        """The text for a store without titles. Search by vectors finds more if the caption is marked."""
+        photo = f"[shares {self.caption}]" if self.caption else ""
+        return f"{self.date} {self.speaker}: {self.text} {photo}".strip()
 
 
 @dataclass
@@ -83,9 +90,9 @@ def read() -> tuple[Conversations, list[Question]]:
         sessions = sample["conversation"]
         turns = conversations.setdefault(sample["sample_id"], [])
         for session in itertools.takewhile(sessions.__contains__, (f"session_{n}" for n in itertools.count(1))):
+            date = sessions[f"{session}_date_time"]
             for turn in sessions[session]:
-                content = f"{turn['speaker']}: {turn['text']} {turn.get('blip_caption', '')}".strip()
-                turns.append(Turn(turn["dia_id"], turn["speaker"], sessions[f"{session}_date_time"], content))
+                turns.append(Turn(turn["dia_id"], turn["speaker"], date, turn["text"], turn.get("blip_caption", "")))
         for asked in sample["qa"]:
             # Some fields hold several ids, a stray colon or a leading zero.
             named = {f"D{one}:{other}" for one, other in re.findall(r"D:?(\d+):0*(\d+)", " ".join(asked["evidence"]))}

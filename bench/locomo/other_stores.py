@@ -23,6 +23,7 @@ from lancedb.embeddings import get_registry
 from lancedb.index import FTS
 from lancedb.pydantic import LanceModel, Vector
 from lancedb.rerankers import CrossEncoderReranker, RRFReranker
+from mem0.reranker.sentence_transformer_reranker import SentenceTransformerReranker
 from sentence_transformers import CrossEncoder, SentenceTransformer
 
 from locomo import DOWNLOAD, RESULTS, Conversations, Question, Search
@@ -33,17 +34,19 @@ RERANKER = "cross-encoder/ms-marco-MiniLM-L6-v2"
 # The model of mem0's keyword search is only a list of stop words.
 BM25 = "Qdrant/bm25"
 STOP_WORDS = DOWNLOAD.with_name("bm25") / "english.txt"
+# mem0's BM25 only reorders four vector matches for each result. With this many results, those are a whole conversation.
+MEM0_TOP_K = 200
 
 # Stores the conversations, and returns the ways to search them by name. Models are loaded before it, and not timed.
-Load = Callable[[Conversations], dict[str, Search]]
+Load = Callable[[], dict[str, Search]]
 
 
-def open_chroma(directory: Path) -> Load:
+def open_chroma(directory: Path, conversations: Conversations) -> Load:
     client = chromadb.PersistentClient(directory / "chroma", chromadb.Settings(anonymized_telemetry=False))
     embed = SentenceTransformerEmbeddingFunction(EMBEDDER)
     collections = {}
 
-    def load(conversations: Conversations) -> dict[str, Search]:
+    def load() -> dict[str, Search]:
         for name, turns in conversations.items():
             collections[name] = client.create_collection(name, embedding_function=embed)
             collections[name].add(ids=[turn.id for turn in turns], documents=[turn.dated for turn in turns])
@@ -55,33 +58,51 @@ def open_chroma(directory: Path) -> Load:
     return load
 
 
-def open_mem0(directory: Path) -> Load:
+def mem0_collection(directory: Path) -> Any:
     memory = mem0.Memory.from_config({
         "embedder": {"provider": "huggingface", "config": {"model": EMBEDDER}},
         "vector_store": {
             "provider": "qdrant",
-            "config": {"path": str(directory / "qdrant"), "on_disk": True, "embedding_model_dims": DIMENSIONS}},
+            "config": {"path": str(directory), "on_disk": True, "embedding_model_dims": DIMENSIONS}},
         "llm": {"provider": "openai", "config": {"api_key": "unused"}},
         "history_db_path": str(directory / "history.db")})
+    memory.vector_store._bm25_encoder = SparseTextEmbedding(BM25, specific_model_path=str(STOP_WORDS.parent))
+    return memory
+
+
+def open_mem0(directory: Path, conversations: Conversations) -> Load:
     # mem0 goes on without lemmas or keywords if it cannot load their models.
     spacy.load("en_core_web_sm")
-    memory.vector_store._bm25_encoder = SparseTextEmbedding(BM25, specific_model_path=str(STOP_WORDS.parent))
+    # BM25 counts words over a whole collection. In a shared one, a speaker's name would count as a rare word.
+    memories = {name: mem0_collection(directory / "mem0" / name) for name in conversations}
+    reranker = SentenceTransformerReranker({"model": RERANKER})
 
-    def load(conversations: Conversations) -> dict[str, Search]:
+    def load() -> dict[str, Search]:
         for name, turns in conversations.items():
             for turn in turns:
-                memory.add(turn.dated, user_id=name, metadata={"turn": turn.id}, infer=False)
-        assert memory.vector_store.keyword_search("friend"), "mem0 does not search by words"
-        return {f"mem0 {version('mem0ai')} with `infer=False`, vectors and BM25": search}
+                memories[name].add(turn.dated, user_id=name, metadata={"turn": turn.id}, infer=False)
+            assert memories[name].vector_store.keyword_search("friend"), "mem0 does not search by words"
+        title = f"mem0 {version('mem0ai')}, vectors and BM25"
+        return {
+            title: searching(RESULTS),
+            f"{title}, `top_k={MEM0_TOP_K}`": searching(MEM0_TOP_K),
+            f"{title}, `top_k={MEM0_TOP_K}`, with Mneme's reranker": searching(MEM0_TOP_K, reranks=True)}
 
-    def search(question: Question) -> list[str]:
-        found = memory.search(question.text, filters={"user_id": question.conversation}, top_k=RESULTS)
-        return [result["metadata"]["turn"] for result in found["results"]]
+    def searching(top_k: int, reranks: bool = False) -> Search:
+        def search(question: Question) -> list[str]:
+            name = question.conversation
+            found = memories[name].search(question.text, filters={"user_id": name}, top_k=top_k)["results"]
+            if reranks:
+                # LanceDB reranks up to as many: the results by words and those by vectors.
+                found = reranker.rerank(question.text, found[:2 * RESULTS])
+            return [result["metadata"]["turn"] for result in found[:RESULTS]]
+
+        return search
 
     return load
 
 
-def open_lancedb(directory: Path) -> Load:
+def open_lancedb(directory: Path, conversations: Conversations) -> Load:
     database = lancedb.connect(directory / "lancedb")
     embed = get_registry().get("sentence-transformers").create(name=EMBEDDER, trust_remote_code=False)
     schema = pydantic.create_model(
@@ -90,7 +111,7 @@ def open_lancedb(directory: Path) -> Load:
     cross_encoder = CrossEncoderReranker(RERANKER, trust_remote_code=False)
     tables = {}
 
-    def load(conversations: Conversations) -> dict[str, Search]:
+    def load() -> dict[str, Search]:
         for name, turns in conversations.items():
             # Tables of this size need no vector index, so the search is exact.
             tables[name] = database.create_table(name, schema=schema)
