@@ -32,7 +32,7 @@ struct DiscoveryFlags: ParsableArguments {
 /// Decides whether a node with `--discover` resumes, joins or bootstraps.
 ///
 /// Safety does not depend on this decision. A node that bootstraps by mistake cannot win or decide an election, and a
-/// node that joins gets a new id through the log (docs/internals/decisions/026-discovery.md).
+/// node that joins gets a new id through the log (docs/internals/raft.md).
 struct Discovery {
     /// EX_TEMPFAIL: the next start will decide differently, so a supervisor should restart the node.
     static let restartExitCode: Int32 = 75

@@ -1,7 +1,7 @@
 /// The statements of the apply path, prepared in advance.
 ///
 /// None of them may change several rows or fire a trigger: SQLite would open a
-/// statement savepoint, which makes FTS5 flush its pending terms (docs/internals/decisions/002-sqlite-c-api.md).
+/// statement savepoint, which makes FTS5 flush its pending terms (docs/internals/state-machine.md).
 package struct ApplyStatements {
     let updateMeta: Statement
     let updateConfiguration: Statement

@@ -1,7 +1,7 @@
 /// Every `Table` is written through these functions.
 ///
 /// They add every row change to the digest. One statement must never change several rows
-/// (docs/internals/decisions/002-sqlite-c-api.md).
+/// (docs/internals/state-machine.md).
 extension ApplyContext {
     /// - Parameter values: all columns, the key first.
     func insert(_ table: Table, _ values: [Value]) throws(StoreError) {

@@ -1,6 +1,6 @@
 /// Fencing: grants tokens, and keeps a write that names an outdated token from taking effect.
 ///
-/// docs/internals/decisions/022-leases.md gives the reasons for these rules.
+/// docs/internals/state-machine.md gives the reasons for these rules.
 extension ApplyContext {
     /// The cap on a token that is derived from the time. It leaves room for 2⁴⁸ further grants below 2⁵³, the limit of
     /// exact integers in JavaScript.

@@ -1,7 +1,7 @@
 /// The schema versions, and the creation and verification of a store's database.
 ///
 /// The schema must not use triggers, because they make FTS5 flush its pending terms for every row
-/// (docs/internals/decisions/002-sqlite-c-api.md).
+/// (docs/internals/state-machine.md).
 package enum Schema {
     /// The lowest supported version. The version is stored in `meta`, and a database outside `versionMin...version` is
     /// refused. A new store starts at this version and is migrated by the log (`SchemaStep`).
@@ -127,7 +127,7 @@ package struct Meta: Hashable {
 public struct AppliedState: Hashable, Sendable {
     public var index: UInt64
     public var term: UInt64
-    /// Rolling SHA-256 of everything applied (docs/internals/decisions/006-digest.md).
+    /// Rolling SHA-256 of everything applied (docs/internals/state-machine.md).
     public var digest: [UInt8]
     /// The state machine's time in nanoseconds since 1970: the agreed time or, before the first agreement, the largest
     /// command time so far.

@@ -8,7 +8,7 @@ import Testing
 
 /// The scenarios in which v0.6.3 diverges or loses acknowledged writes, run with one Mneme node in the mesh.
 ///
-/// They are numbered as in docs/reference/federation-scenarios.md. Where a mesh with Mneme also loses data, the test
+/// They are numbered as in docs/reference/federation.md. Where a mesh with Mneme also loses data, the test
 /// expects that loss.
 @Suite(.serialized) struct ScenarioFederationTests {
     private static func withPeer(

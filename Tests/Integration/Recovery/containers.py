@@ -370,7 +370,7 @@ class Project(Supervisor):
             until(f"mneme-{number} is healthy", lambda: [self.call(number, service["healthcheck"]["test"][2:])])
 
     def follow(self, heading: str) -> None:
-        for command in self.site.recipe("compose.md", heading):
+        for command in self.site.recipe("recovery.md", heading):
             match [word for word in command.words if word != "-T"]:
                 case ["docker", "compose", "up", "--wait", *names]:
                     self.up(*names)
@@ -390,7 +390,7 @@ def try_compose(site: Site) -> None:
     project.call(1, store("first"))
     project.start(2, project.lose_volume(2))
     project.wait_for_log(2, "waiting to join")
-    project.follow("Replace a node that lost its volume")
+    project.follow("Replace a container")
     project.expect({1: 1, 2: 4, 3: 3}, "first")
     with open(site.path / ".env", "a") as settings:
         print("MNEME_IF_LOST=replace", file=settings)
@@ -399,15 +399,15 @@ def try_compose(site: Site) -> None:
     project.expect({1: 1, 2: 4, 3: 5}, "first")
     passed("compose: a node that lost its volume is replaced, once that is allowed")
 
-    project.follow("Make a backup")
+    project.follow("Back up the containers")
     project.call(2, store("second"))
     project.lose_volume(1)
     project.lose_volume(3)
-    project.follow("Restart from a survivor")
+    project.follow("Restart from a surviving container")
     project.expect({1: 1, 2: 4, 3: 3}, "second")
     passed("compose: a survivor becomes three nodes")
 
-    project.follow("Restore a backup")
+    project.follow("Restore the containers")
     project.expect({1: 1, 2: 2, 3: 3}, "first")
     assert "second" not in project.call(3, ["list", "--namespace=test"])
     passed("compose: a backup is restored")

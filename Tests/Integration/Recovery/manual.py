@@ -134,7 +134,7 @@ class Site:
     def recipe(self, page: str, heading: str, block: int = 0) -> Iterator[Command]:
         """The commands of one shell block under a heading of a page in docs/operations."""
         text = (ROOT / "docs/operations" / page).read_text()
-        section = text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+        section = text.split(f"## {heading}\n")[1].split("\n## ")[0]
         script = re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)[block]
         script = re.sub(r"^# On 10\.0\.0\.(\d).*", r"machine=\1", script, flags=re.MULTILINE)
         with subprocess.Popen(

@@ -3,7 +3,7 @@ import JSON
 import Store
 
 /// Takes the same steps in a mesh with Mneme and in one without, and checks the invariant of
-/// docs/reference/federation.md. The exemptions name their rows in docs/reference/federation-scenarios.md.
+/// docs/reference/federation.md. The exemptions name their rows in its table of scenarios.
 public struct MeshComparison: Sendable {
     /// What is wrong with a write that no later one has replaced, in at least one store.
     public enum Defect: String, CaseIterable, Sendable {

@@ -5,7 +5,7 @@
 struct RerankingPlan {
     /// Candidates beyond those that are read. They can overtake those that the reranker rejects.
     private static let spareCandidates = 20
-    /// The order is not in doubt if the first hit leads by this much. Decision 029 gives the reason.
+    /// The order is not in doubt if the first hit leads by this much. docs/internals/ranking.md gives the reason.
     private static let clearLead = 0.1
 
     let service: RerankingService

@@ -1,6 +1,6 @@
 /// Runs steps on records, all or none. Each step sees the earlier ones.
 ///
-/// Records expire by the time of the entry. docs/internals/decisions/023-records.md gives the reasons for these rules.
+/// Records expire by the time of the entry. docs/internals/state-machine.md gives the reasons for these rules.
 public struct WriteRecordsCommand: CommandDefinition {
     static let number: UInt8 = 110
     static let featureLevel = FeatureLevel.records

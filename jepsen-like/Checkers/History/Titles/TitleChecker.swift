@@ -4,7 +4,7 @@ import JSON
 /// store at the end. Stores that agree with each other prove nothing here.
 ///
 /// A namespace that was written only through Mneme stores must also hold no other memories, and keep each id and title.
-/// Four scenarios in docs/reference/federation-scenarios.md are exempt, because a v0.6.3 node determines their outcome:
+/// Four scenarios in docs/reference/federation.md are exempt, because a v0.6.3 node determines their outcome:
 ///
 /// - S5: a v0.6.3 node that re-fetched an archived row may store the next memory with that title under the old id.
 /// - S7: a memory that was restored and then archived again may be live. One that a v0.6.3 node renamed and restored
