@@ -84,6 +84,8 @@ struct NoteCommandTests {
             says 'Port 5433' terminal recall port
             mneme list --json | jq -e '.memories[0] | .title == "Use MongoDB" and .created_at[:10] == "2024-01-05"'
             mneme update $(holder 5433) --title Database
+            mneme get $(holder 5433) --json > renamed
+            lacks MongoDB renamed
             echo more >> choice.md
             mneme mine choice.md -n shop
             says Database mneme list

@@ -30,8 +30,8 @@ final class MinedNamespace {
         /// The metadata that has the present title and date of a note.
         let noteFields: JSONValue
 
-        /// The title that `mine` gave it, which a user may have changed since.
-        var minedTitle: String { noteFields["mined_title"]?.objectValue?.members.first?.key ?? title }
+        /// The hash of the title that `mine` gave a note, which a user may have changed since.
+        var minedTitleHash: String? { noteFields["mined_title"]?.objectValue?.members.first?.key }
 
         init(_ memory: JSONValue) {
             let (metadata, current) = (memory["metadata"] ?? .null, memory.string("content").fingerprint)

@@ -185,7 +185,8 @@ package final class Miner {
                     && old.opening != MinedNamespace.opening(of: part.text)
                 if isRenamed { title = namespace.reserve(conversation.title) }
                 let isChanged = old.fingerprint != fingerprint
-                let metadata = conversation.addingNote(to: metadata, storedAs: old.minedTitle, isChanged: isChanged)
+                let metadata = conversation.addingNote(
+                    to: metadata, storedAs: old.title, minedHash: old.minedTitleHash, isChanged: isChanged)
                 memory = try await update(old, to: part, titled: isRenamed ? title : nil, metadata)
                 if memory == nil, isCaptured {
                     refused(old.id, old.title, "it was edited or removed during this run", messages: part.messages)

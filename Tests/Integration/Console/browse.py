@@ -661,7 +661,8 @@ class Facts(OwnNode):
 
     def test_a_recall_shows_the_passage_that_answers_and_the_present_title_of_a_note(self):
         filler = "The port is described elsewhere. " * 80
-        self.node.store("Old", f"{filler}Staging uses port 8443. {filler}", metadata={"mined_title": {"Old": "Hosts"}})
+        self.node.store("Old", f"{filler}Staging uses port 8443. {filler}",
+                        metadata={"mined_title": {"bca97160f4e1": "Hosts"}})
         page = self.open(self.node.url, "memories?q=staging+port")
         expect(page.locator(".row .excerpt")).to_contain_text("8443")
         expect(page.locator(".row .title")).to_have_text("Hosts")

@@ -67,19 +67,27 @@ extension Conversation {
     }
 
     /// Adds a note's present title and date to the metadata of a part, whose own title and creation time never change.
-    /// - Parameter title: The title under which the part was first stored. It keeps the number that makes it unique.
-    func addingNote(to metadata: JSONValue, storedAs title: String, isChanged: Bool) -> JSONValue {
+    /// - Parameters:
+    ///   - title: The title under which the part is stored. It keeps the number that makes it unique.
+    ///   - minedHash: The hash of its first title. The metadata has no copy of that, since a user may edit it out.
+    func addingNote(
+        to metadata: JSONValue, storedAs title: String, minedHash: String? = nil, isChanged: Bool
+    ) -> JSONValue {
         guard let note else { return metadata }
         let own = self.title
         let part = metadata.integer("mined_part")
         let suffix = title.dropFirst(own.count)
         let isCurrent =
             title.hasPrefix(own) && (suffix.isEmpty || suffix.wholeMatch(of: /(?: \((?:part )?\d{1,3}\))+/) != nil)
-        let present = isCurrent ? title : part == 1 ? own : "\(own) (part \(part))"
+        let hash = String(title.fingerprint.prefix(12))
+        let isReplacedByUser = minedHash != nil && minedHash != hash
+        let present = part == 1 ? own : "\(own) (part \(part))"
         // Every checkout has its own file times, so those count only for a new text.
         let date = isChanged ? createdAt : note.date
-        return metadata.adding("mined_title", [title: .string(present)])
-            .adding("mined_date", .optional(date.map { Timestamp.text($0) }))
-            .adding("mined_checkout", .optional(note.checkout))
+        return metadata.adding(
+            "mined_title", [minedHash ?? hash: isCurrent || isReplacedByUser ? .null : .string(present)]
+        )
+        .adding("mined_date", .optional(date.map { Timestamp.text($0) }))
+        .adding("mined_checkout", .optional(note.checkout))
     }
 }

@@ -22,7 +22,7 @@ public struct ShownMemory {
         let current = DerivedTitle(of: content)
         let isCurrent = current.matches(stored)
         hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
-        let given = metadata[MetadataKey.minedTitle]?[stored]?.stringValue ?? stored
+        let given = metadata[MetadataKey.minedTitle]?[DerivedTitle(of: stored).hash]?.stringValue ?? stored
         title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : given
     }
 

@@ -112,7 +112,8 @@ function hasDerivedTitle({ title, content, metadata }) {
  * one that was edited out. `label` names the memory where its text is not shown.
  */
 export function shown(memory) {
-  const title = hasDerivedTitle(memory) ? null : name(memory.metadata?.mined_title?.[memory.title]) ?? memory.title;
+  const present = name(memory.metadata?.mined_title?.[textHash(memory.title)]);
+  const title = hasDerivedTitle(memory) ? null : present ?? memory.title;
   return { title, label: title ?? shortened(memory.content.trim(), 120).replace(/\s+/g, ' ') };
 }
 
