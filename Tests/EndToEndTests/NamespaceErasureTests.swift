@@ -52,12 +52,15 @@ struct NamespaceErasureTests {
                 id=$(mneme remember -n org/ann note --json | jq -r .id)
                 mneme delete $id; mneme revert $id; mneme update $id -n org/team
                 mneme remember -n org/ann quokka
-                mneme records put org/ann/chat key '"quokka"'
+                mneme records put org/ann/quokka key '"quokka"'
+                mneme records put org/wombat key 1
                 mneme fleet move org --to s2
                 mneme erase --namespace org/ann --yes 2> said
                 grep "not erased: $id" said
                 mneme get $id
                 lacks uokka n1 n2
+                mneme records erase org/wombat --subtree --labels --yes
+                lacks wombat n1 n2
                 """, in: fixture.path)
         }
     }

@@ -22,7 +22,7 @@ struct NamespaceErasure {
         do {
             lists = try await cluster.onShards(selectedBy: "all", "true") { shard in
                 let list = try await shard.erasable(in: namespace)
-                try await erase(list.texts("ids"), on: shard, &reports)
+                try await erase(list, on: shard, &reports)
                 return list
             }
         } catch {
@@ -44,10 +44,11 @@ struct NamespaceErasure {
     }
 
     /// Each erasure but the last announces another, so that the shard's nodes rewrite their files once.
-    private func erase(_ ids: [String], on shard: MemoryClient, _ reports: inout [ErasureReport]) async throws {
+    private func erase(_ list: JSONValue, on shard: MemoryClient, _ reports: inout [ErasureReport]) async throws {
         let progress = ProgressLine()
         defer { progress.finish() }
-        var prefixes = try await recordPrefixes(on: shard.options.shard)
+        let ids = list.texts("ids")
+        var prefixes = try await recordPrefixes(on: shard.options.shard, labelShards: list.texts("label_shards"))
         for (number, id) in ids.enumerated() {
             progress.show("erasing", done: number, of: ids.count, .rows)
             let hasMore = number + 1 < ids.count || !prefixes.isEmpty
@@ -67,14 +68,12 @@ struct NamespaceErasure {
         }
     }
 
-    /// Returns the spellings of the namespace as a space of records, of which a shard owns a part.
-    private func recordPrefixes(on shard: String?) async throws -> [[String]] {
+    /// Returns the spellings of the namespace as a space of records, of which a shard owns or has owned a part.
+    private func recordPrefixes(on shard: String?, labelShards: [String]) async throws -> [[String]] {
         var prefixes: [[String]] = []
         for name in ComposedText.variants(of: namespace) {
             let labels = name.unicodeScalars.split(separator: "/").map(String.init)
-            if try await cluster.onEachShard(within: name, { $0.options.shard }).contains(shard) {
-                prefixes.append(labels)
-            }
+            if shard.map(labelShards.contains) ?? true { prefixes.append(labels) }
             // A program may have given the whole path as one label, whose namespace has backslashes.
             guard labels.count > 1 else { continue }
             let query = JSONObject([("namespaces", [.string(labels.joined(separator: "\\"))])])

@@ -147,12 +147,17 @@ struct RecordsCommand: ParsableCommand {
             let subject = key.map { "the record '\($0)'" } ?? "all records"
             try erasure.confirm("Erase \(subject) in \(space.text)\(subtree ? " and below it" : "")?")
             let selection: JSONValue = [subtree ? "prefix" : "space": space.json]
+            var visited: [String?] = []
             let erase = { (client: MemoryClient) in
-                try await client.eraseRecords(
+                visited.append(client.options.shard)
+                return try await client.eraseRecords(
                     selection.adding("key", key.map(JSONValue.string)).adding("labels", labels ? true : nil))
             }
             let prefix = space.labels.joined(separator: "/")
-            let reports = subtree ? try await cluster.onEachShard(within: prefix, erase) : [try await erase(cluster)]
+            var reports = subtree ? try await cluster.onEachShard(within: prefix, erase) : [try await erase(cluster)]
+            for former in reports.last?.document.texts("label_shards") ?? [] where !visited.contains(former) {
+                reports.append(try await erase(cluster.confined(to: former)))
+            }
             try await erasure.follow(reports, cluster)
         }
     }

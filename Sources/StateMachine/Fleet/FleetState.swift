@@ -63,6 +63,9 @@ public struct FleetState: Hashable, Sendable {
     public func shard(named name: String) -> Shard? { entry(named: name).flatMap { $0.isRemoved ? nil : $0 } }
     func entry(named name: String) -> Shard? { entries.first { $0.name == name } }
 
+    /// Returns the shards that have given or taken a subtree.
+    public func shardsWithMoves(in map: FleetMap) -> [String] { shards.map(\.name).filter { map.epoch(of: $0) > 0 } }
+
     /// Returns the first state of an empty cluster that is to become the named shard.
     public func firstState(of name: String) -> FleetState {
         // A new root takes the settings from the other shards, and any other shard takes them from the root.

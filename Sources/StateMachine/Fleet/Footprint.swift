@@ -5,6 +5,8 @@ public struct Footprint: Sendable {
     public var memoryIDs: [String] = []
     /// The prefixes of the ranges of records that it removes. An empty one covers all records.
     public var prefixes: [String] = []
+    /// Whether a shard needs to own no part of `prefixes`.
+    var allowsFormerOwner = false
     /// The names whose standards it sets, which may be patterns.
     var standards: [String] = []
     /// Whether it changes a setting of the whole fleet, which only the root may.
@@ -13,7 +15,9 @@ public struct Footprint: Sendable {
     fileprivate static func + (left: Footprint, right: Footprint) -> Footprint {
         Footprint(
             namespaces: left.namespaces + right.namespaces, memoryIDs: left.memoryIDs + right.memoryIDs,
-            prefixes: left.prefixes + right.prefixes, standards: left.standards + right.standards,
+            prefixes: left.prefixes + right.prefixes,
+            allowsFormerOwner: left.allowsFormerOwner || right.allowsFormerOwner,
+            standards: left.standards + right.standards,
             changesSettings: left.changesSettings || right.changesSettings)
     }
 
@@ -65,7 +69,8 @@ extension Command {
         case .lease(let lease): .names(lease.name)
         case .writeRecords(let write): .records(write.steps.map(\.access.selection))
         case .importRecords(let rows): Footprint(namespaces: rows.records.map(\.space.namespace))
-        case .eraseRecords(let erasure): .records([erasure.selection])
+        case .eraseRecords(let erasure):
+            .records([erasure.selection]) + Footprint(allowsFormerOwner: erasure.allowsFormerOwner)
         case .setRegister(let register): .names(Permit.namespace(ofRegister: register.key))
         case .registerAgent: .names(AgentRow.namespace)
         case .key, .signer, .model(.use), .model(.choice): Footprint(changesSettings: true)

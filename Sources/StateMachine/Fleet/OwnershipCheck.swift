@@ -15,7 +15,11 @@ extension FleetState {
         }
         for prefix in footprint.prefixes {
             let owners = map.owners(within: prefix.isEmpty ? nil : prefix)
-            if owners.contains(shardName) { isAnyHere = true } else { other = other ?? owners.first }
+            if owners.contains(shardName) || footprint.allowsFormerOwner {
+                isAnyHere = true
+            } else {
+                other = other ?? owners.first
+            }
             if isMoving, move?.subtree.overlaps(prefix: prefix) == true { frozen = prefix }
         }
         guard let other else { return frozen.map { .refused(.frozen, detail: $0) } }
@@ -35,7 +39,7 @@ extension FleetState {
 
 extension Subtree {
     /// Whether a namespace can be both in this subtree and at or below `other`, which is empty for all namespaces.
-    fileprivate func overlaps(prefix other: String) -> Bool {
+    package func overlaps(prefix other: String) -> Bool {
         other.isEmpty || contains(other) || Subtree(prefix: ComposedText.of(other), buckets: nil).contains(prefix)
     }
 }

@@ -204,4 +204,20 @@ import Testing
         let pending = try await erase(id, on: "s2")
         expectSame(try await pending(), ["s1"])
     }
+
+    @Test func `a former owner is named, and erases labels on request`() async throws {
+        let put = "{'steps':[{'op':'put','space':['org','eu','ann'],'key':'k','value':1}]}"
+        try await node.expect(200, "POST /api/v2/write", put)
+        try await fleet.move("org/eu", to: "s2")
+        let body = "{'prefix':['org','eu','ann'],'labels':true,'wait_ms':0}"
+        let first = try await node.expect(202, "POST /api/v2/erase", body)
+        expectSame(first["label_shards"], ["s1", "s2"])
+        #expect(first["warning"]?.stringValue?.contains("audit log of s1") == true)
+        let labels = "SELECT namespace FROM changes WHERE instr(namespace, 'ann') OR instr(other, 'ann')"
+        expectSame(try node.column(labels, on: "s1"), ["org/eu/ann"])
+        try await node.expect(202, "POST /api/v2/erase", body, [("X-Mneme-Shard", "s1")])
+        expectSame(try node.column(labels, on: "s1"), [])
+        let unmoved = try await node.expect(202, "POST /api/v2/erase", body.replacing("'eu'", with: "'us'"))
+        expectSame(unmoved["label_shards"], ["s1"])
+    }
 }

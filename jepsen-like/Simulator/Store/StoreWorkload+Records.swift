@@ -20,6 +20,7 @@ extension StoreWorkload {
     private mutating func recordErasure() -> EraseRecordsCommand {
         var erasure = EraseRecordsCommand(recordStep().access.selection)
         erasure.includesLabels = erasure.selection == RecordSelection(erasure.selection.space, isPrefix: true)
+        erasure.allowsFormerOwner = erasure.includesLabels && includesFleet
         return erasure
     }
 

@@ -84,7 +84,8 @@ enum ErasureRoutes {
         let lists: JSONValue = [
             "ids": .strings(value.ids), "moved": .strings(value.moved), "derived": .strings(value.derived),
         ]
-        return found.response(200, lists.adding("warning", value.warning.map(JSONValue.string)))
+        let document = lists.adding("label_shards", value.labelShards.map { .strings($0) })
+        return found.response(200, document.adding("warning", value.warning.map(JSONValue.string)))
     }
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
@@ -120,6 +121,7 @@ enum ErasureRoutes {
         return document.adding("pending_shards", progress.pendingShard.map { .strings([$0]) })
             .adding("derived", progress.derived.map { .strings($0) })
             .adding("warning", progress.warning.map { .string($0) })
+            .adding("label_shards", progress.labelShards.map { .strings($0) })
             .adding("records", progress.records.map { .count($0.count) })
             .adding("similar_spaces", progress.records.map { .array($0.similar.map { .strings($0.labels) }) })
     }
@@ -140,15 +142,19 @@ private enum Shapes {
         "pending_shards?": .texts.described("Other shards that still have copies, or cannot be asked."),
         "derived?": .texts.described("From eraseMemory: the memories made from it, which may contain its text."),
         "warning?": .text.described(
-            "From eraseMemory: names memories that are current again, and shards that derived omits."),
+            "Names memories that are current again, and shards that derived omits or that keep erased labels."),
         "records?": .count.described("From eraseRecords: the number of live records that were selected."),
         "similar_spaces?": Shape.list(.texts).described("Up to 10 spaces with a similar name, not erased."),
+        "label_shards?": labelShards,
     ]).named("Erasure")
 
     static let erasable: Shape = [
         "ids": .texts, "moved": .texts.described("The memories that are now in another namespace."),
         "derived": .texts.described("Other memories that were made from them."), "warning?": .text,
+        "label_shards?": labelShards,
     ]
+
+    static let labelShards = Shape.texts.described("In a fleet, the shards on which the labels must be erased.")
 
     static let more = Shape.flag.described(
         "Another erasure follows, so the members wait before they rewrite their files.")

@@ -40,7 +40,7 @@ public enum ShardCalls {
         ListCall.self, PendingCall.self, ProjectListCall.self, SubscriptionsCall.self, LeasesCall.self, StatsCall.self,
         NamespaceCountsCall.self, NamespaceNamesCall.self, StandardsCall.self, RecordsCall.self, SpacesCall.self,
         ArchiveCall.self, ArchiveCountsCall.self, EntitiesCall.self, CollectCall.self,
-        EraseCopiesCall.self, ScrubbingCall.self, DerivedCall.self, LastNamespacesCall.self,
+        EraseCopiesCall.self, ScrubbingCall.self, DerivedCall.self, LastNamespacesCall.self, FormerOwnersCall.self,
         ChangesCall.self, ChangeSummaryCall.self, EpochCall.self,
         RecallSurveyCall.self, RecallCall.self, TouchCall.self, SearchSurveyCall.self, SearchCall.self,
         NearestCall.self, RecordSurveyCall.self,

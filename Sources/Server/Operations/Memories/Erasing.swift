@@ -20,10 +20,12 @@ public struct ErasureProgress: Sendable {
     public var pendingShard: String?
     /// From the call that erases a memory: the memories that were made from it, and may contain its text.
     public var derived: [String]?
-    /// Names the shards that `derived` does not cover.
+    /// Names the shards that `derived` does not cover, or that may still have the erased labels.
     public var warning: String?
     /// From the call that erases records: how many were live, and the other spaces with similar names.
     public var records: (count: Int, similar: [RecordSpace])?
+    /// From the call that erases labels in a fleet: all shards on which they must be erased.
+    public var labelShards: [String]?
 
     /// The ids of the members that have not finished.
     public var waitingFor: [UInt64] { nodes.filter { $0.stage != .done }.map(\.id) }
@@ -103,6 +105,9 @@ extension MemoryOperations {
         }
         var command = EraseRecordsCommand(selection)
         command.includesLabels = includingLabels
+        let labelShards = includingLabels ? await labelShards(within: selection.space.namespace) : nil
+        let isConfined = caller.routing.confinedShard != nil
+        command.allowsFormerOwner = isConfined && labelShards != nil
         if hasMore { await announce(moreErasures: true, caller) }
         var committed = try await submitAllSteps(of: command, caller)
         if let key, case .counted = committed.outcome {
@@ -116,6 +121,13 @@ extension MemoryOperations {
             of: EraseRecordsCommand.erasureID, committed, milliseconds: waitMilliseconds, caller)
         var progress = found.value
         progress.records = matches.value
+        progress.labelShards = labelShards
+        let others = (labelShards ?? []).filter { $0 != shardName }.joined(separator: ", ")
+        if !isConfined, !others.isEmpty {
+            progress.warning =
+                "the labels may remain in the audit log of \(others), from which these records have moved; "
+                + "repeat the request for each such shard with the header X-Mneme-Shard"
+        }
         return found.with(progress)
     }
 

@@ -4,6 +4,8 @@ public struct ErasableIDs: Sendable {
     /// The memories that were in the subtree, and are now in another namespace.
     public var moved: [String] = []
     public var derived: [String] = []
+    /// In a fleet, the shards that may have records of the subtree, or their labels.
+    public var labelShards: [String]?
     /// Names the shards that `derived` does not cover.
     public var warning: String?
 }
@@ -47,6 +49,7 @@ extension MemoryOperations {
         let here = try await LastNamespacesCall(ids: named.value).run(on: self, as: caller)
         let elsewhere = try await namespacesOnOtherShards(of: named.value.filter { here[$0] == nil })
         var found = ErasableIDs()
+        found.labelShards = await labelShards(within: namespace)
         let prefix = ComposedText.of(namespace + "/").utf8
         for id in named.value {
             if let last = here[id] ?? elsewhere[id], !ComposedText.of(last + "/").utf8.starts(with: prefix) {

@@ -15,9 +15,14 @@ public struct EraseRecordsCommand: CommandDefinition {
     public var cursor: RemovalCursor?
     /// Whether the last label of the selection, and those below it, are erased too. It needs a whole subtree.
     public var includesLabels = false
+    /// Whether a shard applies it even if it owns none of the selection, to erase the labels in its audit log.
+    public var allowsFormerOwner = false
     public init(_ selection: RecordSelection) { self.selection = selection }
 
-    var requiredLevel: UInt16 { includesLabels ? FeatureLevel.historyFixes : Self.featureLevel }
+    var requiredLevel: UInt16 {
+        if allowsFormerOwner { return FeatureLevel.mergeFixes }
+        return includesLabels ? FeatureLevel.historyFixes : Self.featureLevel
+    }
 
     /// The space that replaces those whose labels are erased.
     private var blankSpace: RecordSpace? {
@@ -32,15 +37,16 @@ public struct EraseRecordsCommand: CommandDefinition {
 
     package func write(to writer: inout ByteWriter) {
         selection.write(to: &writer)
-        writer.byte((cursor == nil ? 0 : 1) | (includesLabels ? 2 : 0))
+        writer.byte((cursor == nil ? 0 : 1) | (includesLabels ? 2 : 0) | (allowsFormerOwner ? 4 : 0))
         cursor?.write(to: &writer)
     }
     package init(from reader: inout ByteReader) throws(CodecError) {
         selection = try RecordSelection(from: &reader)
         let flags = try reader.byte("flags")
-        guard flags < 4 else { throw reader.failure("flags: \(flags) is unknown") }
+        guard flags < 8 else { throw reader.failure("flags: \(flags) is unknown") }
         cursor = flags & 1 == 0 ? nil : try RemovalCursor(from: &reader)
         includesLabels = flags & 2 != 0
+        allowsFormerOwner = flags & 4 != 0
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {

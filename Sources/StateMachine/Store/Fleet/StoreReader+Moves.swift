@@ -8,6 +8,17 @@ extension StoreReader {
     /// - Parameter number: nil for the latest move.
     public func move(_ number: UInt64?) throws(StoreError) -> Move? { fleet == nil ? nil : try database.move(number) }
 
+    /// Returns the shards that may have owned a part of a subtree, as the root's list of moves tells.
+    public func formerOwners(within prefix: String) throws(StoreError) -> [String] {
+        guard let fleet else { return [] }
+        var sources = Set<String>()
+        for number in stride(from: 1, through: fleet.map.version, by: 1) {
+            guard let plan = try move(number)?.plan else { return fleet.shardsWithMoves(in: fleet.map) }
+            if plan.subtree.overlaps(prefix: prefix) { sources.insert(plan.source) }
+        }
+        return sources.sorted()
+    }
+
     /// Returns the move that the root has begun and not finished.
     public func runningMove() throws(StoreError) -> Move? { try move(nil).flatMap { $0.state == .running ? $0 : nil } }
 
