@@ -51,15 +51,13 @@ import Testing
 
     @Test func `a discarded vector and its code are in no new file, and the graph stays`() throws {
         let index = try FileTests.sample()
+        let forms = [3, 1_010].flatMap { slot in
+            [FileTests.vectors[slot].withUnsafeBytes { Data($0) }, Data(bytes: index.storage.code(slot), count: 48)]
+        }
+        let nearest = try FileTests.searchResults(index).map(\.first)
         func traces(at path: String) throws -> Int {
             try index.save(to: path, coveredIndex: 1)
             let data = try Data(contentsOf: URL(filePath: path)) + Data(contentsOf: URL(filePath: path + ".floats"))
-            let forms = [3, 1_010].flatMap { slot in
-                [
-                    FileTests.vectors[slot].withUnsafeBytes { Data($0) },
-                    Data(bytes: index.storage.code(slot), count: 48),
-                ]
-            }
             return forms.count { data.range(of: $0) != nil }
         }
         index.remove(key: 1_010)
@@ -70,6 +68,6 @@ import Testing
         #expect(try traces(at: path + "2") == 0)
         let loaded = try VectorIndexFile.open(path + "2").index
         #expect(loaded.unlinkedCount == 30)
-        #expect(try FileTests.searchResults(loaded).map(\.first) == FileTests.searchResults(index).map(\.first))
+        #expect(try FileTests.searchResults(loaded).map(\.first) == nearest)
     }
 }

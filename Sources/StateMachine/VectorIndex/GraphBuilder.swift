@@ -10,12 +10,13 @@ struct GraphBuilder {
     let kernels: VectorKernels
     let scratch: SearchScratch
 
-    /// Links a new slot into the graph.
+    /// Links a new slot into the graph, unless it has been removed.
     /// - Returns: the graph's entry point after the insertion.
     func insert(slot: Int, entry: GraphEntry?) -> GraphEntry {
         let level = Int(storage.levels[slot])
         let own = GraphEntry(slot: UInt32(slot), level: level)
         guard let entry else { return own }
+        if storage.isRemoved(slot) { return entry }
         scratch.querySum = kernels.queryOfCode(storage.code(slot), storage.dimension, scratch.query)
         let walk = GraphWalk(storage: storage, kernels: kernels, scratch: scratch, limit: slot)
         var pool = scratch.emptyPool(limit: storage.parameters.constructionBreadth)
@@ -23,27 +24,41 @@ struct GraphBuilder {
         for layer in stride(from: min(level, entry.level), through: 0, by: -1) {
             pool.clearExpandedFlags()
             walk.search(layer: layer, pool: &pool)
-            link(slot, layer: layer, candidates: pool)
+            connect(slot, with: neighbours(among: pool), layer: layer)
         }
         return level > entry.level ? own : entry
     }
 
-    private func link(_ slot: Int, layer: Int, candidates: CandidatePool) {
-        withUnsafeTemporaryAllocation(of: UInt32.self, capacity: VectorIndexParameters.linksMax * 2) { chosen in
-            let count = choose(
-                from: UnsafeBufferPointer(start: candidates.words, count: candidates.count),
-                limit: storage.parameters.links, into: chosen)
-            let kept = UnsafeBufferPointer(rebasing: chosen[..<count])
-            storage.store(kept, in: storage.list(slot, layer: layer))
-            for neighbour in kept { linkBack(Int(neighbour), to: UInt32(slot), layer: layer) }
+    /// Chooses new neighbours for a slot that is in the graph.
+    func neighbours(of slot: Int, layer: Int, linked: Int, where passes: (Int) -> Bool) -> [UInt32] {
+        scratch.querySum = kernels.queryOfCode(storage.code(slot), storage.dimension, scratch.query)
+        let walk = GraphWalk(storage: storage, kernels: kernels, scratch: scratch, limit: linked)
+        var pool = scratch.emptyPool(limit: storage.parameters.constructionBreadth)
+        let start = Candidate(score: walk.score(UInt32(slot)), slot: UInt32(slot))
+        _ = walk.searchFiltered(from: start, layer: layer, pool: &pool, scoresMax: .max, passes: passes)
+        return neighbours(among: pool)
+    }
+
+    /// Adds links in both directions.
+    func connect(_ slot: Int, with neighbours: [UInt32], layer: Int) {
+        for neighbour in neighbours {
+            link(slot, to: neighbour, layer: layer)
+            link(Int(neighbour), to: UInt32(slot), layer: layer)
+        }
+    }
+
+    private func neighbours(among candidates: CandidatePool) -> [UInt32] {
+        let words = UnsafeBufferPointer(start: candidates.words, count: candidates.count)
+        return [UInt32](unsafeUninitializedCapacity: storage.parameters.links) { chosen, count in
+            count = choose(from: words, limit: storage.parameters.links, into: chosen)
         }
     }
 
     /// Adds `slot` to a neighbour's link list. If the list is full, the links are selected again from its current ones
     /// and `slot`.
-    private func linkBack(_ neighbour: Int, to slot: UInt32, layer: Int) {
+    private func link(_ neighbour: Int, to slot: UInt32, layer: Int) {
         let list = storage.list(neighbour, layer: layer)
-        guard let base = list.baseAddress else { return }
+        guard let base = list.baseAddress, !list.contains(slot) else { return }
         if let free = list.firstIndex(of: UInt32.max) {
             // All later entries are free too, so the list now ends after this link.
             mneme_store_link(base + free, slot)

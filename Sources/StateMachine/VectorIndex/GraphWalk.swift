@@ -104,11 +104,11 @@ struct GraphWalk {
         }
     }
 
-    /// Searches layer 0, adding only slots accepted by `passes` to the pool. Other slots are still traversed.
+    /// Searches a layer, adding only slots accepted by `passes` to the pool. Other slots are still traversed.
     /// - Parameter scoresMax: the search is aborted after scoring more than this many slots.
     /// - Returns: whether the search completed.
     func searchFiltered(
-        from start: Candidate, pool: inout CandidatePool, scoresMax: Int, passes: (Int) -> Bool
+        from start: Candidate, layer: Int = 0, pool: inout CandidatePool, scoresMax: Int, passes: (Int) -> Bool
     ) -> Bool {
         scratch.beginWalk(slots: limit)
         scratch.stamps[Int(start.slot)] = scratch.epoch
@@ -118,7 +118,7 @@ struct GraphWalk {
         var scored = 0
         while let candidate = scratch.frontier.popBest() {
             if candidate.word < pool.threshold { break }
-            let count = expand(candidate.slot, layer: 0)
+            let count = expand(candidate.slot, layer: layer)
             for index in 0..<count {
                 let neighbour = Candidate(score: scratch.scores[index], slot: scratch.found[index])
                 if neighbour.word <= pool.threshold { continue }

@@ -7,7 +7,8 @@ import CVectorKernels
 /// lock-free reads safe:
 /// - `append` (under the registry lock) writes a slot's code, vector, key, level, tombstone and empty links *before* it
 ///   stores the index's new `count` with release ordering. A reader loads `count` with acquire ordering and accesses
-///   only lower slots, so it sees them fully written. Only tombstones and links change afterwards.
+///   only lower slots, so it sees them fully written. Only tombstones and links change afterwards, and the code of a
+///   discarded slot, which no search returns.
 /// - A tombstone changes from 0 to 1 once, atomically.
 /// - Links (under the linker lock) can change at any time, one atomic word at a time. Every stored word is either the
 ///   end marker or a slot that was already fully written. A reader of a half-rewritten list sees a mix of old and new

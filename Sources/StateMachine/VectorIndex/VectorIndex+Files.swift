@@ -52,8 +52,11 @@ extension VectorIndex {
     }
 
     /// Keeps the removed vectors of the present slots out of the files at any new path, because a vector reveals much of its
-    /// text. Their slots stay in the graph.
-    public func discardRemovedVectors() { discardedBelow.store(slotCount, ordering: .releasing) }
+    /// text.
+    public func discardRemovedVectors() {
+        discardedBelow.store(slotCount, ordering: .releasing)
+        registry.withLock { $0.discards += 1 }
+    }
 
     func isDiscarded(_ slot: Int) -> Bool {
         slot < discardedBelow.load(ordering: .acquiring) && storage.isRemoved(slot)

@@ -47,7 +47,8 @@ extension VectorIndex {
         temporaryPath: String? = nil, shouldStop: () -> Bool = { false }
     ) throws(VectorIndexError) -> VectorIndexRebuild? {
         if let temporaryPath {
-            try linker.withLock { (_) throws(VectorIndexError) in
+            try linker.withLock { (linker) throws(VectorIndexError) in
+                clearDiscardedSlots(&linker, registry.withLock { tombstones($0) })
                 try storage.pageOut(slots: slotCount, to: temporaryPath)
             }
         }

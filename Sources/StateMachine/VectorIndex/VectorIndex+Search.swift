@@ -182,13 +182,17 @@ extension VectorIndex {
             limit: max(breadth, min(Int(Double(breadth) / max(share, 1e-3)), Self.poolSizeMax)))
         _ = pool.insert(start)
         walk.search(layer: 0, pool: &pool)
+        // The graph is tiny, or `GraphRemoval` has just taken the start out of it.
+        guard pool.isFull || view.mode == .walk else { return false }
         if let passes {
             let hasSeenAll = !pool.isFull
             pool.keep(where: { passes(Int($0.slot)) })
             if !hasSeenAll && pool.count < max(wanted, breadth / 2) {
                 pool = scratch.emptyPool(limit: breadth)
                 let scoresMax = view.mode == .walk ? Int.max : Int(scanCost / Cost.walkedSlot)
-                guard walk.searchFiltered(from: start, pool: &pool, scoresMax: scoresMax, passes: passes) else {
+                guard walk.searchFiltered(from: start, pool: &pool, scoresMax: scoresMax, passes: passes),
+                    pool.count > 0
+                else {
                     return false
                 }
             }

@@ -21,10 +21,12 @@ public final class VectorIndex: Sendable {
     struct Registry {
         var slots: [Int64: UInt32] = [:]
         var removedCount = 0
+        var discards = 0
     }
 
     struct Linker {
         let scratch: SearchScratch
+        var clearedDiscards = 0
     }
 
     public let parameters: VectorIndexParameters

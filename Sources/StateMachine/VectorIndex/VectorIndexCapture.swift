@@ -13,9 +13,8 @@ extension VectorIndex {
         linkPauses.add(1, ordering: .sequentiallyConsistent)
         return registry.withLock { registry in
             let count = count.load(ordering: .relaxed)
-            let tombstones = Array(UnsafeBufferPointer(start: storage.tombstones, count: count))
             return VectorIndexCapture(
-                index: self, count: count, removed: registry.removedCount, tombstones: tombstones,
+                index: self, count: count, removed: registry.removedCount, tombstones: tombstones(registry),
                 coveredIndex: coveredIndex)
         }
     }
@@ -34,10 +33,10 @@ public final class VectorIndexCapture: Sendable {
     let index: VectorIndex
     let count: Int
     let removed: Int
-    let tombstones: [UInt8]
+    let tombstones: VectorIndex.Tombstones
     public let coveredIndex: UInt64
 
-    init(index: VectorIndex, count: Int, removed: Int, tombstones: [UInt8], coveredIndex: UInt64) {
+    init(index: VectorIndex, count: Int, removed: Int, tombstones: VectorIndex.Tombstones, coveredIndex: UInt64) {
         self.index = index
         self.count = count
         self.removed = removed
@@ -50,7 +49,8 @@ public final class VectorIndexCapture: Sendable {
     /// Writes to a temporary file, syncs it, renames it and syncs the directory. Concurrent writes of one index are
     /// serialized.
     public func write(to path: String) throws(VectorIndexError) {
-        try index.linker.withLock { (_) throws(VectorIndexError) in
+        try index.linker.withLock { (linker) throws(VectorIndexError) in
+            index.clearDiscardedSlots(&linker, tombstones)
             try index.storeVectors(beside: path)
             try index.storage.vectors.file?.sync()
             let temporary = path + ".new"
@@ -89,35 +89,11 @@ public final class VectorIndexCapture: Sendable {
     private func write(
         _ section: VectorIndexFile.Section, _ extent: inout VectorIndexFile.SectionExtent, to file: OpenFile
     ) throws(VectorIndexError) {
-        // A block holds whole codes.
-        let blockBytes = 512 * index.parameters.dimension
-        for start in stride(from: 0, to: extent.bytes, by: blockBytes) {
-            let bytes = bytes(of: section, in: start..<min(start + blockBytes, extent.bytes))
-            extent.checksum = mneme_crc32c(extent.checksum, bytes, bytes.count)
-            try file.write(bytes, count: bytes.count, atBytes: extent.offset + start)
+        func write(_ bytes: UnsafeRawPointer) throws(VectorIndexError) {
+            extent.checksum = mneme_crc32c(0, bytes, extent.bytes)
+            try file.write(bytes, count: extent.bytes, atBytes: extent.offset)
         }
-    }
-
-    private func bytes(of section: VectorIndexFile.Section, in range: Range<Int>) -> [UInt8] {
-        if section == .tombstones { return Array(tombstones[range]) }
-        let storage = index.storage
-        var bytes = Array(
-            UnsafeRawBufferPointer(start: storage.start(of: section) + range.lowerBound, count: range.count))
-        guard section == .codes else { return bytes }
-        for offset in stride(from: 0, to: range.count, by: storage.dimension) {
-            let slot = (range.lowerBound + offset) / storage.dimension
-            guard tombstones[slot] != 0, index.isDiscarded(slot) else { continue }
-            bytes.replaceSubrange(offset..<offset + storage.dimension, with: replacementCode(of: slot))
-        }
-        return bytes
-    }
-
-    /// A discarded slot gets the code of a live neighbour, so that searches still pass through it, or else that of zero.
-    private func replacementCode(of slot: Int) -> [UInt8] {
-        let storage = index.storage
-        let neighbour = storage.list(slot, layer: 0).first { $0 != .max && tombstones[Int($0)] == 0 }
-        guard let neighbour else { return Array(repeating: 128, count: storage.dimension) }
-        return Array(UnsafeBufferPointer(start: storage.code(Int(neighbour)), count: storage.dimension))
+        if section == .tombstones { try write(tombstones.flags) } else { try write(index.storage.start(of: section)) }
     }
 
     private func syncDirectory(of path: String) throws(VectorIndexError) {

@@ -34,6 +34,8 @@ final class VectorIndexingJob: @unchecked Sendable {
     private var thread: pthread_t?
     /// When a failed write may be repeated, by the path of the index file.
     private let nextWrites = Mutex<[String: ContinuousClock.Instant]>([:])
+    /// The file of the index that is being compacted, as it was when that began.
+    let compactedPath = Mutex<String?>(nil)
     private var compactNotBefore = ContinuousClock.now
 
     private let growth: DatabaseGrowth?
@@ -152,7 +154,11 @@ final class VectorIndexingJob: @unchecked Sendable {
     }
 
     private func compact(_ recall: RecallIndex, _ index: VectorIndex) throws(VectorIndexError) -> Bool {
-        var temporary = recall.path(of: index).map { $0 + ".new" }
+        defer { compactedPath.withLock { $0 = nil } }
+        var temporary = compactedPath.withLock { path in
+            path = recall.path(of: index)
+            return path.map { $0 + ".new" }
+        }
         if let path = temporary, !hasDiskSpace(index.unstoredBytes(beside: path) + index.memory.total, path) {
             // The copy's vectors then stay in memory, so it waits until it frees as many as it needs.
             guard index.memory.vectors >= index.liveCount * index.parameters.dimension * 4 else {
