@@ -134,6 +134,32 @@ import Testing
         #expect(shared("größe 9", "GRößE 9") == 2)
     }
 
+    @Test func `counts from memory equal those from SQL, and are not used for an older snapshot`() throws {
+        let test = try TestStore()
+        try test.raise(to: FeatureLevel.max)
+        for step in 0..<200 {
+            let id = "m\(step * 7 % 23)"
+            let namespace = "n\(step % 11)"
+            let tier = Tier.allCases[step % 3]
+            var update = UpdateCommand(id: id, content: "text \(step)", at: time(1))
+            update.namespace = namespace
+            let commands: [Command] = [
+                .store(storing(id, namespace: namespace, tier: tier)), .update(update),
+                .touch(touching((0..<23).map { "m\($0)" }, at: 1)), .delete(DeleteCommand(id: id)),
+            ]
+            try test.apply(commands[step % 4])
+            let counts = try test.read { reader throws(StoreError) in
+                (reader.directoryCounts(), try reader.indexCounts())
+            }
+            #expect(counts.0?.tiers == counts.1.tiers)
+            #expect(counts.0?.namespaces.largestFirst == counts.1.namespaces.largestFirst)
+        }
+        let pinned = try #require(try test.read { reader throws(StoreError) in try reader.pin() })
+        let before = try pinned.read { reader throws(StoreError) in try reader.count() }
+        try test.apply(.store(storing("later")))
+        #expect(try pinned.read { reader throws(StoreError) in try reader.stats(now: time(0)).total } == before)
+    }
+
     @Test func `statistics count everything, largest first`() throws {
         let test = try TestStore()
         try test.apply([

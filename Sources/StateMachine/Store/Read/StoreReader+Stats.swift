@@ -1,37 +1,54 @@
 /// Store statistics.
-///
-/// Memories are counted from a covering index, so the table's rows are not read.
 extension StoreReader {
+    struct MemoryCounts {
+        var namespaces: [StoreStats.NamespaceCount] = []
+        /// By the raw value of the tier.
+        var tiers = [Int](repeating: 0, count: Tier.allCases.count)
+    }
+
     /// Counts the memories and links that this reader can see.
     /// - Parameter now: the current time as text.
     public func stats(now: String) throws(StoreError) -> StoreStats {
-        var namespaces: [StoreStats.NamespaceCount] = []
-        var tierCounts: [Int] = Array(repeating: 0, count: Tier.allCases.count)
-        var total = 0
-        do {
-            var parts = QueryParts()
-            parts.requireVisible(from: visibilityScope)
-            let table = try restrictToFewRows(&parts) ?? "memories"
-            // Grouping by the tier too would sort all rows.
-            let sums = Tier.allCases.dropLast().map { "sum(tier = \($0.rawValue))" }.joined(separator: ", ")
-            let statement = try database.statement(
-                "SELECT namespace, count(*), \(sums) FROM \(table) \(parts.whereClause) GROUP BY 1 ORDER BY 1")
-            defer { statement.reset() }
-            try statement.bind(parts.arguments)
-            while try statement.step() {
-                let count = Int(statement.int64(1))
-                namespaces.append(StoreStats.NamespaceCount(namespace: statement.text(0), count: count))
-                for tier in tierCounts.indices.dropLast() { tierCounts[tier] += Int(statement.int64(Int32(2 + tier))) }
-                total += count
-            }
-            tierCounts[tierCounts.count - 1] = total - tierCounts.reduce(0, +)
-        }
-        let tiers = Tier.allCases.map { StoreStats.TierCount(tier: $0, count: tierCounts[Int($0.rawValue)]) }
+        let counts = if let known = directoryCounts() { known } else { try indexCounts() }
+        let tiers = Tier.allCases.map { StoreStats.TierCount(tier: $0, count: counts.tiers[Int($0.rawValue)]) }
         // Hide the file size from a key restricted to some namespaces, because it reveals how much others store.
-        let fileBytes = self.namespaces == nil ? try connection.generation.directory.files.size(database.path) : 0
+        let fileBytes = namespaces == nil ? try connection.generation.directory.files.size(database.path) : 0
         return StoreStats(
-            byNamespace: namespaces.largestFirst, byTier: tiers.largestFirst, databaseSizeBytes: fileBytes,
-            expiringSoon: try expiring(from: now), linksCount: try linksCount(), total: total)
+            byNamespace: counts.namespaces.largestFirst, byTier: tiers.largestFirst, databaseSizeBytes: fileBytes,
+            expiringSoon: try expiring(from: now), linksCount: try linksCount(), total: counts.tiers.reduce(0, +))
+    }
+
+    /// Counts from memory, or returns nil unless the row directory has exactly the rows that this reader sees.
+    func directoryCounts() -> MemoryCounts? {
+        let (directory, directoryIndex) = index.state.withLock { ($0.directory, $0.appliedIndex) }
+        guard directoryIndex == appliedIndex, !visibilityScope.hidesRows else { return nil }
+        var counts = MemoryCounts()
+        directory.eachRow { _, row in counts.tiers[Int(row.tier)] += 1 }
+        for number in stride(from: 1, through: UInt32(directory.namespaces.count), by: 1) {
+            let entry = directory.namespaces[number]
+            if entry.rows > 0 { counts.namespaces.append(.init(namespace: entry.name, count: entry.rows)) }
+        }
+        return counts
+    }
+
+    /// Counts from a covering index, so the table's rows are not read.
+    func indexCounts() throws(StoreError) -> MemoryCounts {
+        var parts = QueryParts()
+        parts.requireVisible(from: visibilityScope)
+        let table = try restrictToFewRows(&parts) ?? "memories"
+        // Grouping by the tier too would sort all rows.
+        let sums = Tier.allCases.map { "sum(tier = \($0.rawValue))" }.joined(separator: ", ")
+        let statement = try database.statement(
+            "SELECT \(sums), namespace FROM \(table) \(parts.whereClause) GROUP BY namespace")
+        defer { statement.reset() }
+        try statement.bind(parts.arguments)
+        var counts = MemoryCounts()
+        while try statement.step() {
+            let tiers = counts.tiers.indices.map { Int(statement.int64(Int32($0))) }
+            counts.tiers = zip(counts.tiers, tiers).map(+)
+            counts.namespaces.append(.init(namespace: statement.text(Int32(tiers.count)), count: tiers.reduce(0, +)))
+        }
+        return counts
     }
 
     private func linksCount() throws(StoreError) -> Int {
