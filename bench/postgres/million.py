@@ -7,6 +7,7 @@ take turns. The filled stores are kept, and each run works on copies.
 import argparse
 import asyncio
 import ctypes
+import mmap
 import os
 import random
 import shutil
@@ -16,7 +17,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -44,6 +45,19 @@ def memory(number: int, count: int) -> mixed.Memory:
 def batches(count: int) -> Iterator[list[mixed.Memory]]:
     for first in range(0, count, mixed.BATCH):
         yield [memory(number, count) for number in range(first, min(count, first + mixed.BATCH))]
+
+
+@contextmanager
+def cached(directories: list[Path]) -> Iterator[None]:
+    """Keeps files in the page cache. Reading them is not enough, because some machines reclaim idle pages at once."""
+    with ExitStack() as stack:
+        for path in (path for directory in directories for path in directory.rglob("*")):
+            if path.is_file() and path.stat().st_size > 1 << 20:
+                with path.open("r+b") as file:
+                    pages = stack.enter_context(mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED | mmap.MAP_POPULATE))
+                if ctypes.CDLL(None).mlock(ctypes.byref(ctypes.c_char.from_buffer(pages)), ctypes.c_size_t(len(pages))):
+                    print(f"million: cannot lock {path.name} in the page cache; see ulimit -l", file=sys.stderr)
+        yield
 
 
 class Build:
@@ -118,12 +132,6 @@ class Build:
         self.recall(None, corpus.WORDS[-1])
         self.wait_for_vectors(lambda vectors: vectors["unlinked"] == 0)
         self.wait_until_quiet()
-
-    def fill_page_cache(self) -> None:
-        for path in filter(Path.is_file, (self.data / "store").rglob("*")):
-            with path.open("rb") as file:
-                while file.read(1 << 20):
-                    pass
 
     def drop_page_cache(self) -> None:
         pid = self.nodes[0].child.pid
@@ -229,7 +237,7 @@ def time_recalls(systems: dict[str, Recall], count: int, is_wide: bool, rounds: 
     return cells
 
 
-def compare(builds: list[Build], peers: dict[str, Recall], count: int) -> None:
+def compare(builds: list[Build], peers: dict[str, Recall], peer_files: list[Path], count: int) -> None:
     names = [build.name for build in builds] + list(peers)
     recalls: dict[str, Recall] = {build.name: build.recall for build in builds}
 
@@ -251,17 +259,17 @@ def compare(builds: list[Build], peers: dict[str, Recall], count: int) -> None:
     step("Start without an index file", Build.start)
     each(Build.wait_until_quiet)
     step("Building the graph", Build.build_graph, has_client=True)
-    each(Build.fill_page_cache)
-    show("Recall in a namespace", time_recalls(recalls | peers, count, is_wide=False, rounds=3))
-    each(Build.fill_page_cache)
-    show("Recall over all", time_recalls(recalls, count, is_wide=True, rounds=2))
+    with cached([build.data / "store" for build in builds] + peer_files):
+        show("Recall in a namespace", time_recalls(recalls | peers, count, is_wide=False, rounds=3))
+        show("Recall over all", time_recalls(recalls, count, is_wide=True, rounds=2))
     step("Steady", lambda _: time.sleep(5))
     step("`mneme stats`", lambda build: build.run("stats"))
     step("`mneme doctor`", lambda build: build.run("doctor"))
     step("Lists and a search", Build.list_all)
-    each(Build.kill)
-    step("Start after a kill", Build.start)
-    each(Build.wait_until_quiet)
+    for attempt in "first", "second", "third":
+        each(Build.kill)
+        step(f"Start after a kill, {attempt}", Build.start)
+        each(Build.wait_until_quiet)
     each(Build.drop_page_cache)
     show("Recall in a namespace, cold", time_recalls(recalls, count, is_wide=False, rounds=1))
     busy = [Process(builds[0].sandbox, "sh", "-c", "while :; do :; done") for _ in os.sched_getaffinity(0)]
@@ -294,7 +302,7 @@ def main() -> int:
         peers = {}
         if not options.no_postgres:
             peers["PostgreSQL"] = start_postgres(kept / "postgres", options.memories, stack)
-        compare(builds, peers, options.memories)
+        compare(builds, peers, list(kept.glob("postgres/*/base")) if peers else [], options.memories)
     for build in builds:
         for failure in build.failures[:5]:
             print(f"million: {build.name}: {failure}", file=sys.stderr)
