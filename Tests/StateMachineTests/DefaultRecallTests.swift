@@ -311,7 +311,8 @@ import struct RaftCore.SplitMix64
         directory.write(
             1,
             RowAttributes(
-                namespace: "n", tier: .mid, scope: "private", createdAt: "2026-01-15T10:00:00+00:00", expiresAt: nil,
+                namespace: "n", tier: .mid, scope: RowScope.number("private"),
+                created: SortableTime.pack("2026-01-15T10:00:00+00:00"),
                 tags: [], version: 1))
         var query = RecallQuery(context: "x", limit: 1)
         query.since = since

@@ -31,7 +31,8 @@ import struct RaftCore.SplitMix64
         directory.write(
             Int64(directory.count + 1),
             RowAttributes(
-                namespace: name, tier: .mid, scope: scope, createdAt: time(0), expiresAt: nil, tags: [], version: 1))
+                namespace: name, tier: .mid, scope: RowScope.number(scope), created: SortableTime.pack(time(0)),
+                tags: [], version: 1))
     }
 
     @Test func `reads of one agent's data do not visit the namespaces or rows of the others`() throws {

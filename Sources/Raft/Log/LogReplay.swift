@@ -36,11 +36,25 @@ struct LogReplay {
     }
 
     static func readFile(_ disk: any Disk, _ name: String, bytes: UInt64?) throws(LogError) -> [UInt8] {
+        var content: [UInt8] = []
+        try readFile(disk, name, bytes: bytes, into: &content)
+        return content
+    }
+
+    /// Reads in small pieces, so that the memory of `content` is reused. A fresh page costs more than reading it.
+    private static func readFile(
+        _ disk: any Disk, _ name: String, bytes: UInt64?, into content: inout [UInt8]
+    ) throws(LogError) {
+        let pieceBytes = 256 << 10
         do throws(DiskError) {
             let file = try disk.open(name, mode: .readOnly)
             defer { file.close() }
-            let size = try file.sizeBytes()
-            return try file.read(atBytes: 0, count: Int(min(bytes ?? size, size)))
+            let count = Int(min(bytes ?? .max, try file.sizeBytes()))
+            content.removeAll(keepingCapacity: true)
+            content.reserveCapacity(count)
+            for start in stride(from: 0, to: count, by: pieceBytes) {
+                content += try file.read(atBytes: UInt64(start), count: min(pieceBytes, count - start))
+            }
         } catch {
             throw .disk(error)
         }
@@ -59,14 +73,17 @@ struct LogReplay {
     /// Replays all segments.
     /// - Parameter knownDurable: the state machine's applied index, which must have been durable in this log.
     mutating func run(knownDurable: LogIndex) throws(LogError) {
-        for number in segments.indices { try replay(segment: number, knownDurable: knownDurable) }
+        var bytes: [UInt8] = []
+        for number in segments.indices { try replay(segment: number, knownDurable: knownDurable, buffer: &bytes) }
         try finish()
     }
 
-    private mutating func replay(segment number: Int, knownDurable: LogIndex) throws(LogError) {
+    private mutating func replay(
+        segment number: Int, knownDurable: LogIndex, buffer bytes: inout [UInt8]
+    ) throws(LogError) {
         let segment = segments[number]
         try enter(number)
-        let bytes = try Self.readFile(disk, segment.fileName, bytes: nil)
+        try Self.readFile(disk, segment.fileName, bytes: nil, into: &bytes)
         guard UInt64(bytes.count) == segment.header.segmentBytes else {
             throw corrupt(
                 segment, 0, "the file has \(bytes.count) bytes, its header says \(segment.header.segmentBytes)")

@@ -144,7 +144,9 @@ package enum RowScope {
     /// nil).
     package static let other = UInt8(names.count)
 
-    package static func number(_ scope: String) -> UInt8 {
-        names.firstIndex { $0.hasSameBytes(as: scope) }.map { UInt8($0) } ?? other
+    package static func number(_ scope: String) -> UInt8 { scope.withRawBytes(number(bytes:)) }
+
+    package static func number(bytes: UnsafeRawBufferPointer) -> UInt8 {
+        names.firstIndex { $0.withRawBytes { $0.elementsEqual(bytes) } }.map { UInt8($0) } ?? other
     }
 }

@@ -6,13 +6,15 @@ import CSQLite
 /// the counts of a namespace are adjacent.
 ///
 /// Invariant: a row of `accesses` overrides these two columns of its memory, and is removed whenever the count is written
-/// there or the memory is removed. Queries must therefore read them through `countSQL` and `timeSQL`.
+/// there or the memory is removed. Queries must therefore read them through the SQL below.
 package enum AccessCounts {
     static let definition = """
         CREATE TABLE accesses (key INTEGER PRIMARY KEY, access_count INTEGER NOT NULL, last_accessed_at TEXT NOT NULL)
         """
 
     package static let countSQL = currentValue(of: "access_count")
+    /// Selects each row number with its overriding count, for a scan of all memories.
+    package static let overridesSQL = "SELECT key & ((1 << 47) - 1), access_count FROM accesses"
     static let timeSQL = currentValue(of: "last_accessed_at")
 
     private static func currentValue(of column: String) -> String {

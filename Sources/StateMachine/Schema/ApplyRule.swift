@@ -6,7 +6,7 @@ extension ApplyRule {
     /// Recalls raise a priority only to one below that of a pin.
     static let recallNeverPins = facts
     /// A recall that only counts an access writes to `accesses`, not to the memory's row. See `AccessCounts`.
-    static let accessesAreSeparate = facts
+    package static let accessesAreSeparate = facts
     /// A text without metadata and tags is not the same fact as that text with them.
     static let detailsSeparateFacts = facts
     /// A correction adds details only to a memory that its writer has just remembered.

@@ -62,7 +62,13 @@ public enum Timestamp {
 
     /// Parses the same syntax as `parse`, without clamping to the range of `Int64` nanoseconds.
     public static func instant(_ text: String) -> Instant? {
-        var scanner = Scanner(Array(text.utf8))
+        var text = text
+        return text.withUTF8 { instant(bytes: UnsafeRawBufferPointer($0)) }
+    }
+
+    /// Like `instant(_:)`, for UTF-8.
+    public static func instant(bytes: UnsafeRawBufferPointer) -> Instant? {
+        var scanner = Scanner(bytes)
         guard let year = scanner.digits(4), scanner.take("-"), let month = scanner.digits(2), scanner.take("-"),
             let day = scanner.digits(2), scanner.takeSeparator(), let hour = scanner.digits(2), scanner.take(":"),
             let minute = scanner.digits(2), scanner.take(":"), let second = scanner.digits(2)
@@ -175,9 +181,9 @@ public struct Instant: Hashable, Comparable, Sendable {
 }
 
 private struct Scanner {
-    let bytes: [UInt8]
+    let bytes: UnsafeRawBufferPointer
     var position = 0
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
+    init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
     var isAtEnd: Bool { position == bytes.count }
 

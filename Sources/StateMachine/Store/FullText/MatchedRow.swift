@@ -15,18 +15,25 @@ struct MatchedRow {
     var phraseCount: Int32 { interface.pointee.xPhraseCount(row) }
 
     /// Decodes a row's token count from its `sz` value in `memories_fts_docsize`, which holds one number per column.
-    static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int { numbers(sizes).reduce(0, &+) }
+    static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int {
+        var sum = 0
+        eachNumber(in: sizes) { sum &+= $0 }
+        return sum
+    }
 
     /// Decodes a record of FTS5 that consists of big-endian varints.
     static func numbers(_ record: UnsafeRawBufferPointer) -> [Int] {
         var numbers: [Int] = []
-        numbers.reserveCapacity(record.count)
+        eachNumber(in: record) { numbers.append($0) }
+        return numbers
+    }
+
+    private static func eachNumber(in record: UnsafeRawBufferPointer, _ body: (Int) -> Void) {
         var number = 0
         for byte in record {
             number = (number << 7) | Int(byte & 0x7F)
-            if byte < 0x80 { numbers.append(exchange(&number, with: 0)) }
+            if byte < 0x80 { body(exchange(&number, with: 0)) }
         }
-        return numbers
     }
 
     func occurrences(ofPhrase phrase: Int32) throws(FullTextError) -> Int {

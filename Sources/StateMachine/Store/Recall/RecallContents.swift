@@ -66,23 +66,28 @@ struct RecallContents {
     }
 
     private mutating func readRows(_ database: Database) throws(StoreError) {
+        let accesses = try Self.readAccessCounts(database)
         let statement = try database.statement(
             """
-            SELECT row, namespace, tier, scope, created_at, expires_at, tags, version, priority, \(AccessCounts.countSQL),
+            SELECT row, namespace, tier, scope, created_at, expires_at, tags, version, priority, access_count,
                 confidence, updated_at, agent_id, CASE WHEN row_passes(row) THEN content END
             FROM memories ORDER BY row
             """)
         defer { statement.reset() }
         // Rows share few namespaces.
         var namespaces: [String: (name: String, number: UInt32, labels: RowLabels.Label)] = [:]
+        var labels: RowLabels.Label = []
         while try statement.step() {
+            let row = statement.int64(0)
             let scoreBound = ScoreUpperBound(
-                priority: statement.int64(8), accessCount: statement.int64(9), confidence: statement.double(10),
-                updatedAt: statement.text(11))
+                priority: statement.int64(8), accessCount: accesses[row].map { Int64($0) } ?? statement.int64(9),
+                confidence: statement.double(10), updated: statement.withBytes(11, Timestamp.instant(bytes:)))
             let attributes = RowAttributes(
                 namespace: statement.text(1),
-                tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid, scope: statement.text(3),
-                createdAt: statement.text(4), expiresAt: statement.optionalText(5),
+                tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid,
+                scope: statement.withBytes(3, RowScope.number(bytes:)),
+                created: statement.withBytes(4, SortableTime.pack(bytes:)),
+                expires: statement.withBytes(5, SortableTime.pack(bytes:)),
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
                 scoreBound: scoreBound, author: statement.optionalText(12),
                 isPlainNote: !statement.isNull(13) && statement.withBytes(13, ConversationTurns.isPlainNote))
@@ -92,11 +97,23 @@ struct RecallContents {
                 namespace = (name, state.directory.namespaces.add(name), RowLabels.labels(inNamespace: name))
                 namespaces[name] = namespace
             }
-            let row = statement.int64(0)
             state.directory.write(row, attributes, namespace: namespace?.number)
-            state.labels.add(namespace?.labels ?? [], to: row)
-            state.labels.add(RowLabels.ownLabels(of: attributes), to: row)
+            labels.removeAll(keepingCapacity: true)
+            labels += namespace?.labels ?? []
+            RowLabels.addOwnLabels(of: attributes, to: &labels)
+            state.labels.add(labels, to: row)
         }
+    }
+
+    /// Returns the access counts that override those in `memories`. One scan is cheaper than a lookup for each row.
+    private static func readAccessCounts(_ database: Database) throws(StoreError) -> RowChunks<UInt32> {
+        var counts = RowChunks<UInt32>()
+        guard database.has(.accessesAreSeparate) else { return counts }
+        try database.scan(AccessCounts.overridesSQL, []) { row in
+            counts.set(row.int64(0), UInt32(UInt16(clamping: row.int64(1))))
+            return true
+        }
+        return counts
     }
 
     /// Loads each row's token count. The counts of the old full-text index are skipped, because they become wrong when
@@ -104,11 +121,14 @@ struct RecallContents {
     private static func readLengths(_ database: Database) throws(StoreError) -> RowChunks<UInt32>? {
         guard try Meta.read(database).hasWordIndex else { return nil }
         var lengths = RowChunks<UInt32>()
-        let current = database.has(.externalVectors) ? "WHERE id NOT IN (SELECT row FROM memories_fts_tail)" : ""
-        let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize \(current)")
+        let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
         defer { statement.reset() }
         while try statement.step() {
             lengths.set(statement.int64(0), UInt32(clamping: statement.withBytes(1, MatchedRow.length(ofSizes:))))
+        }
+        guard database.has(.externalVectors) else { return lengths }
+        for row in try database.rows("SELECT row FROM memories_fts_tail", [], { $0.int64(0) }) {
+            lengths.set(row, .vacant)
         }
         return lengths
     }

@@ -2,9 +2,11 @@
 struct RowAttributes: Hashable {
     var namespace: String
     var tier: Tier
-    var scope: String
-    var createdAt: String
-    var expiresAt: String?
+    /// The number of its `RowScope`.
+    var scope: UInt8
+    /// `created` and `expires` are `SortableTime` values, or nil if the text is absent or no timestamp.
+    var created: UInt64?
+    var expires: UInt64?
     var tags: [String]
     var version: UInt64
     var scoreBound = ScoreUpperBound()
@@ -17,15 +19,15 @@ extension RowAttributes {
     init(_ memory: Memory, _ fields: MetadataFields) {
         namespace = memory.namespace
         tier = memory.tier
-        scope = fields.scope
+        scope = RowScope.number(fields.scope)
         author = fields.agentID
-        createdAt = memory.createdAt
-        expiresAt = memory.expiresAt
+        created = SortableTime.pack(memory.createdAt)
+        expires = memory.expiresAt.flatMap(SortableTime.pack)
         tags = memory.tags
         version = memory.version
         isPlainNote = memory.content.withRawBytes(ConversationTurns.isPlainNote)
         scoreBound = ScoreUpperBound(
             priority: Int64(memory.priority), accessCount: Int64(memory.accessCount), confidence: memory.confidence,
-            updatedAt: memory.updatedAt)
+            updated: Timestamp.instant(memory.updatedAt))
     }
 }

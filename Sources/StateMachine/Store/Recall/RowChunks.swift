@@ -7,10 +7,21 @@ struct RowChunks<Value: RowValue>: Sendable {
     private static var chunkRows: Int { 1 << chunkBits }
 
     private struct Chunk: Sendable {
-        var values = [Value](repeating: .vacant, count: RowChunks.chunkRows)
+        /// Empty while `count` is 0.
+        var values: [Value] = []
         var count = 0
+
+        /// Returns the change of `count`.
+        mutating func set(_ offset: Int, _ value: Value) -> Int {
+            if count == 0 { values = Array(repeating: .vacant, count: RowChunks.chunkRows) }
+            let change = (value.isVacant ? 0 : 1) - (values[offset].isVacant ? 0 : 1)
+            values[offset] = value
+            count += change
+            if count == 0 { values = [] }
+            return change
+        }
     }
-    private var chunks: [Chunk?] = []
+    private var chunks: [Chunk] = []
     /// The number of rows that have a value.
     private(set) var count = 0
 
@@ -20,8 +31,8 @@ struct RowChunks<Value: RowValue>: Sendable {
     subscript(row: Int64) -> Value? {
         guard row >= 0 else { return nil }
         let chunkIndex = Int(row >> RowChunks.chunkBits)
-        guard chunkIndex < chunks.count, let chunk = chunks[chunkIndex] else { return nil }
-        let value = chunk.values[Int(row) & (RowChunks.chunkRows - 1)]
+        guard chunkIndex < chunks.count, chunks[chunkIndex].count > 0 else { return nil }
+        let value = chunks[chunkIndex].values[Int(row) & (RowChunks.chunkRows - 1)]
         return value.isVacant ? nil : value
     }
 
@@ -30,22 +41,13 @@ struct RowChunks<Value: RowValue>: Sendable {
         guard row >= 0 else { return }
         let chunkIndex = Int(row >> RowChunks.chunkBits)
         if value.isVacant, chunkIndex >= chunks.count { return }
-        while chunks.count <= chunkIndex { chunks.append(nil) }
-        var chunk = chunks[chunkIndex] ?? Chunk()
-        // Drop the array's reference, so that the chunk is uniquely referenced and is mutated without a copy.
-        chunks[chunkIndex] = nil
-        let offset = Int(row) & (RowChunks.chunkRows - 1)
-        let change = (value.isVacant ? 0 : 1) - (chunk.values[offset].isVacant ? 0 : 1)
-        chunk.count += change
-        count += change
-        chunk.values[offset] = value
-        if chunk.count > 0 { chunks[chunkIndex] = chunk }
+        while chunks.count <= chunkIndex { chunks.append(Chunk()) }
+        count += chunks[chunkIndex].set(Int(row) & (RowChunks.chunkRows - 1), value)
     }
 
     /// Calls `body` for every row that has a value, in ascending order.
     func each(_ body: (Int64, Value) -> Void) {
         for (chunkIndex, chunk) in chunks.enumerated() {
-            guard let chunk else { continue }
             let first = Int64(chunkIndex) << RowChunks.chunkBits
             chunk.values.withUnsafeBufferPointer { values in
                 for offset in values.indices where !values[offset].isVacant {

@@ -67,9 +67,9 @@ struct RowDirectory {
         var packed = Packed()
         packed.namespace = namespace ?? namespaces.add(info.namespace)
         packed.tier = info.tier.rawValue
-        packed.scopeAndKind = RowScope.number(info.scope) << 1 | (info.isPlainNote ? 1 : 0)
-        packed.created = SortableTime.pack(info.createdAt) ?? RowDirectory.unknown
-        packed.expires = info.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
+        packed.scopeAndKind = info.scope << 1 | (info.isPlainNote ? 1 : 0)
+        packed.created = info.created ?? RowDirectory.unknown
+        packed.expires = info.expires ?? RowDirectory.unknown
         packed.tagBits = info.tags.reduce(0) { $0 | RowDirectory.tagBits($1) }
         packed.version = info.version
         packed.scoreBound = info.scoreBound
@@ -82,15 +82,14 @@ struct RowDirectory {
             return
         }
         if old != nil { unlink(row) }
-        set(row, packed)
-        link(row)
+        link(row, packed)
     }
 
     mutating func touch(_ row: Int64, _ columns: TouchedColumns, confidence: Double) {
         guard var packed = packed(row) else { return }
         packed.scoreBound = ScoreUpperBound(
             priority: columns.priority, accessCount: columns.accessCount, confidence: confidence,
-            updatedAt: columns.updatedAt)
+            updated: Timestamp.instant(columns.updatedAt))
         packed.tier = columns.tier.rawValue
         packed.expires = columns.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
         packed.version = columns.version
@@ -127,8 +126,8 @@ struct RowDirectory {
 
     /// Inserts a row into its namespace's linked list. The search starts at the end, because rows arrive in ascending
     /// order unless they have changed namespace.
-    private mutating func link(_ row: Int64) {
-        guard var packed = packed(row) else { return }
+    private mutating func link(_ row: Int64, _ unlinked: Packed) {
+        var packed = unlinked
         var after: Int64 = 0
         var entry = namespaces[packed.namespace]
         var before = entry.last

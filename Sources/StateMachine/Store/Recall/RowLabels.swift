@@ -47,12 +47,11 @@ struct RowLabels {
         return all
     }
 
-    /// Returns the other labels of a row.
-    static func ownLabels(of row: RowAttributes) -> Label {
-        var all = row.author.map(author) ?? []
-        all.append(Int(RowScope.number(row.scope)))
+    /// Appends the other labels of a row.
+    static func addOwnLabels(of row: RowAttributes, to all: inout Label) {
+        if let id = row.author { all += author(id) }
+        all.append(Int(row.scope))
         for name in row.tags { all += tag(name) }
-        return all
     }
 
     private static func label(_ kind: Unicode.Scalar, _ text: some Sequence<UInt8>) -> Label {
@@ -72,17 +71,19 @@ struct RowLabels {
         let (number, offset) = Int(row).quotientAndRemainder(dividingBy: Self.chunkRows)
         while chunks.count <= number { chunks.append([]) }
         if chunks[number].isEmpty { chunks[number] = Array(repeating: 0, count: Self.sliceCount * Self.sliceWords) }
-        for slice in labels { chunks[number][slice * Self.sliceWords + offset / 64] |= 1 << (offset % 64) }
+        chunks[number].withUnsafeMutableBufferPointer { words in
+            for slice in labels { words[slice * Self.sliceWords + offset / 64] |= 1 << (offset % 64) }
+        }
     }
 
     /// Replaces a row's labels.
     /// - Parameter attributes: nil if the row was removed.
     mutating func set(_ row: Int64, _ attributes: RowAttributes?, at index: UInt64) {
-        let labels = attributes.map {
-            Self.labels(inNamespace: $0.namespace) + Self.ownLabels(of: $0)
-        }
-        removeLabels(of: row, except: labels ?? [], at: index)
-        if let labels { add(labels, to: row) }
+        guard let attributes else { return removeLabels(of: row, except: [], at: index) }
+        var labels = Self.labels(inNamespace: attributes.namespace)
+        Self.addOwnLabels(of: attributes, to: &labels)
+        removeLabels(of: row, except: labels, at: index)
+        add(labels, to: row)
     }
 
     private mutating func removeLabels(of row: Int64, except kept: Label, at index: UInt64) {

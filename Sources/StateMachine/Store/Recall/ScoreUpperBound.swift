@@ -1,3 +1,5 @@
+import TextFormats
+
 /// An in-memory upper bound on the non-lexical part of a row's score in the ranking formulas of ai-memory v0.6.3.
 ///
 /// SQL computes the exact score. The bound avoids reading rows that cannot be among the best.
@@ -10,9 +12,9 @@ struct ScoreUpperBound: Hashable {
     /// Creates an infinite bound, for a row about which nothing is known.
     init() {}
 
-    init(priority: Int64, accessCount: Int64, confidence: Double, updatedAt: String) {
+    init(priority: Int64, accessCount: Int64, confidence: Double, updated: Instant?) {
         weights = Float(Double(priority) * 0.5 + Double(min(accessCount, 50)) * 0.1 + confidence * 2).nextUp
-        updatedSeconds = Timestamp.instant(updatedAt).flatMap { UInt32(exactly: $0.seconds + 1) } ?? .max
+        updatedSeconds = updated.flatMap { UInt32(exactly: $0.seconds + 1) } ?? .max
     }
 
     /// Returns an upper bound on the sum of `StoreReader.weights` and `StoreReader.recency`.

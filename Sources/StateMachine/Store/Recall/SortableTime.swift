@@ -6,7 +6,7 @@ enum SortableTime {
     /// - Returns: nil if the text does not start with a timestamp.
     static func pack(_ text: String) -> UInt64? { text.withRawBytes(pack(bytes:)) }
 
-    private static func pack(bytes: UnsafeRawBufferPointer) -> UInt64? {
+    static func pack(bytes: UnsafeRawBufferPointer) -> UInt64? {
         var packed: UInt64 = 0
         var position = 0
         for byte in bytes {
