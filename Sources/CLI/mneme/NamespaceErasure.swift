@@ -73,7 +73,7 @@ struct NamespaceErasure {
         var prefixes: [[String]] = []
         for name in ComposedText.variants(of: namespace) {
             let labels = name.unicodeScalars.split(separator: "/").map(String.init)
-            if shard.map(labelShards.contains) ?? true { prefixes.append(labels) }
+            if labelShards.isEmpty || labelShards.contains(shard ?? "") { prefixes.append(labels) }
             // A program may have given the whole path as one label, whose namespace has backslashes.
             guard labels.count > 1 else { continue }
             let query = JSONObject([("namespaces", [.string(labels.joined(separator: "\\"))])])

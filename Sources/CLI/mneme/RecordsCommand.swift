@@ -156,7 +156,16 @@ struct RecordsCommand: ParsableCommand {
             let prefix = space.labels.joined(separator: "/")
             var reports = subtree ? try await cluster.onEachShard(within: prefix, erase) : [try await erase(cluster)]
             for former in reports.last?.document.texts("label_shards") ?? [] where !visited.contains(former) {
-                reports.append(try await erase(cluster.confined(to: former)))
+                do {
+                    var report = try await erase(cluster.confined(to: former))
+                    report.document = report.document.adding("records", .null)
+                    reports.append(report)
+                } catch {
+                    Console.error(
+                        "note: the records are erased, but the audit log of the former owner \(former) still has their "
+                            + "labels; run this command again when that shard responds and has feature level 15")
+                    throw error
+                }
             }
             try await erasure.follow(reports, cluster)
         }
