@@ -1,11 +1,11 @@
 import Foundation
 import Testing
+import VectorIndex
 
 import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 @testable import Store
-@testable import VectorIndex
 
 /// The vector index file and the job that writes it. Whatever the file contains, the in-memory index must end up
 /// matching the database.
@@ -177,23 +177,6 @@ import struct RaftCore.SplitMix64
         #expect(test.store.takeVectorWarning()?.contains(".floats ends early") == true)
         #expect(try Self.nearest(test, 7) == "m7")
         #expect(try test.store.problems() == [])
-    }
-
-    @Test func `an erasure is incomplete while an earlier compaction has its files open`() throws {
-        let test = try Self.store()
-        try Self.fill(test, 0..<1_500)
-        let index = try #require(test.store.index.vectorIndexes.first)
-        let job = try #require(test.store.indexingJob)
-        func stage() throws -> ScrubStage { try test.store.scrubStage(ofOtherFilesFor: test.store.applied().index) }
-        // The compaction waits for this lock.
-        try index.linker.withLock { _ in
-            try test.apply((0..<1_100).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
-            for _ in 0..<6_000 where job.compactedPath.withLock({ $0 == nil }) { usleep(10_000) }
-            try test.apply(.erase(EraseCommand(id: "m1400")))
-            #expect(try test.store.rewriteDatabase())
-            #expect(try stage() == .awaitingReaders)
-        }
-        try Self.wait(test) { _ in try stage() == .done }
     }
 
     @Test func `the index is compacted after deletions while writes and reads continue`() throws {

@@ -70,4 +70,25 @@ import Testing
         #expect(loaded.unlinkedCount == 30)
         #expect(try FileTests.searchResults(loaded).map(\.first) == nearest)
     }
+
+    @Test func `an erasure ends a compaction, and its code leaves the temporary files`() throws {
+        let code = Data(bytes: index.storage.code(3), count: 4_096)
+        func traces() throws -> Int {
+            try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").count { descriptor in
+                var target = [UInt8](repeating: 0, count: 4_096)
+                let link = "/proc/self/fd/" + descriptor
+                guard readlink(link, &target, 4_096) > 0, target.starts(with: path.utf8) else { return false }
+                return try Data(contentsOf: URL(filePath: link)).range(of: code) != nil
+            }
+        }
+        let rebuild = try index.rebuilt(temporaryPath: path) {
+            index.remove(key: 3)
+            index.discardRemovedVectors()
+            return false
+        }
+        #expect(rebuild == nil)
+        #expect(try traces() == 1)
+        try index.clearDiscardedSlots()
+        #expect(try traces() == 0)
+    }
 }

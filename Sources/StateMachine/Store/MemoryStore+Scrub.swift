@@ -123,10 +123,6 @@ extension MemoryStore {
     public func scrubStage(ofOtherFilesFor erasure: UInt64) throws(StoreError) -> ScrubStage {
         // Check the generations first, because a reader of an old one may be about to create a snapshot.
         guard try directory.generations().count == 1 else { return .awaitingReaders }
-        // A compaction of the vector index keeps files of its generation open, even after that has been removed.
-        if let path = indexingJob?.compactedPath.withLock({ $0 }), try !files.exists(StoreDirectory.parent(of: path)) {
-            return .awaitingReaders
-        }
         for name in try files.names(in: directory.path) {
             if directory.isIncomingName(name) || directory.outgoingIndex(of: name) ?? .max < erasure {
                 return .awaitingTransfer

@@ -8,7 +8,7 @@ struct GraphRemoval {
     private struct Loss {
         var links: UInt32 = 0
         var lost: UInt32 = 0
-        var needsRepair: Bool { 3 * lost > links }
+        var needsRepair: Bool { 2 * lost > links }
 
         mutating func count(isLost: Bool) {
             links += 1
@@ -71,12 +71,19 @@ extension VectorIndex {
             flags: Array(UnsafeBufferPointer(start: storage.tombstones, count: slotCount)), discards: registry.discards)
     }
 
-    /// Clears the codes and links of all removed slots, if `discardRemovedVectors` was called since the last time. Call
-    /// it under the linker's lock, before codes or links are written to a file.
+    var hasUnclearedSlots: Bool { registry.withLock { $0.clearedDiscards < $0.discards } }
+
+    /// Clears the codes and links of all removed slots, if `discardRemovedVectors` was called since the last time.
+    public func clearDiscardedSlots() throws(VectorIndexError) {
+        guard hasUnclearedSlots else { return }
+        try linker.withLock { (linker) throws(VectorIndexError) in
+            try clearDiscardedSlots(linker, registry.withLock { tombstones($0) })
+        }
+    }
+
     /// - Parameter tombstones: those of the state that will be written, in which a slot that was removed later is live.
-    func clearDiscardedSlots(_ linker: inout Linker, _ tombstones: Tombstones) {
-        guard linker.clearedDiscards < tombstones.discards else { return }
-        linker.clearedDiscards = tombstones.discards
+    func clearDiscardedSlots(_ linker: Linker, _ tombstones: Tombstones) throws(VectorIndexError) {
+        guard registry.withLock({ $0.clearedDiscards }) < tombstones.discards else { return }
         let discarded = tombstones.flags.indices.filter { tombstones.flags[$0] != 0 }
         if !discarded.isEmpty, let old = GraphEntry(word: entry.load(ordering: .relaxed)) {
             var removed = SlotBitmap(slots: slotCount)
@@ -89,5 +96,7 @@ extension VectorIndex {
         }
         let zero = [Float](repeating: 0, count: parameters.dimension)
         for slot in discarded { storage.quantizer.encode(zero, into: storage.code(slot)) }
+        try storage.updateTemporaryFiles()
+        registry.withLock { $0.clearedDiscards = tombstones.discards }
     }
 }

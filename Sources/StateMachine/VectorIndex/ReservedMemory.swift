@@ -7,7 +7,7 @@ import Glibc
 /// mapping is released in deinit.
 final class ReservedMemory: @unchecked Sendable {
     // Sendable: `base` and `reservedBytes` are immutable. Only `grow` accesses `usableBytes`, and its caller
-    // holds the index's registry lock (or its linker lock, for the upper links).
+    // holds the index's registry lock (or its linker lock, for the upper links). The linker lock guards `pagedOut`.
 
     /// A chunk is the size of a huge page, which avoids most TLB misses during searches.
     static let chunkBytes = 2 << 20
@@ -15,6 +15,7 @@ final class ReservedMemory: @unchecked Sendable {
     let base: UnsafeMutableRawPointer
     let reservedBytes: Int
     private(set) var usableBytes = 0
+    private var pagedOut: (file: OpenFile, bytes: Int)?
     private let mapping: UnsafeMutableRawPointer
     private let mappingBytes: Int
 
@@ -80,6 +81,12 @@ final class ReservedMemory: @unchecked Sendable {
         try file.write(base, count: count, atBytes: 0)
         try file.sync()
         try map(file, bytes: 0..<count)
+        pagedOut = (file, count)
+    }
+
+    /// Writes the changes since `pageOut` to its file. The mapping is private, so they do not reach it otherwise.
+    func updateTemporaryFile() throws(VectorIndexError) {
+        if let pagedOut { try pagedOut.file.write(base, count: pagedOut.bytes, atBytes: 0) }
     }
 
     /// MADV_HUGEPAGE, which not every C library module exports.

@@ -86,6 +86,12 @@ final class SlotStorage: @unchecked Sendable {
         try linkMemory.pageOut(below: count * parameters.baseLinks * 4, to: path)
     }
 
+    /// Overwrites the files of `pageOut`, which outlast an abandoned compaction. The caller holds the linker's lock.
+    func updateTemporaryFiles() throws(VectorIndexError) {
+        try codeMemory.updateTemporaryFile()
+        try linkMemory.updateTemporaryFile()
+    }
+
     func code(_ slot: Int) -> UnsafeMutablePointer<UInt8> { codes + slot &* dimension }
     func isRemoved(_ slot: Int) -> Bool { mneme_load_flag(tombstones + slot) != 0 }
 

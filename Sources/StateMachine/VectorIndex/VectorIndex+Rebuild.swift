@@ -42,13 +42,14 @@ extension VectorIndex {
     /// - Parameters:
     ///   - temporaryPath: the name for temporary files. With it, this index leaves private memory before the copy is built,
     ///     and the copy's vectors go to a file.
-    ///   - shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil.
+    ///   - shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil. So it
+    ///     is after `discardRemovedVectors`, because the copy may have those vectors.
     public func rebuilt(
         temporaryPath: String? = nil, shouldStop: () -> Bool = { false }
     ) throws(VectorIndexError) -> VectorIndexRebuild? {
+        try clearDiscardedSlots()
         if let temporaryPath {
-            try linker.withLock { (linker) throws(VectorIndexError) in
-                clearDiscardedSlots(&linker, registry.withLock { tombstones($0) })
+            try linker.withLock { (_) throws(VectorIndexError) in
                 try storage.pageOut(slots: slotCount, to: temporaryPath)
             }
         }
@@ -58,7 +59,7 @@ extension VectorIndex {
         var rebuild = VectorIndexRebuild(index: copy, source: self, copied: 0)
         let first = slotCount
         while rebuild.copied < first {
-            if shouldStop() { return nil }
+            if shouldStop() || hasUnclearedSlots { return nil }
             try rebuild.copySlots(below: min(first, rebuild.copied + 256))
             if let temporaryPath, copy.shouldStoreVectors(beside: temporaryPath) {
                 try copy.storeVectors(beside: temporaryPath, isTemporary: true)

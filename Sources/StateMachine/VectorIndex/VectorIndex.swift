@@ -21,12 +21,13 @@ public final class VectorIndex: Sendable {
     struct Registry {
         var slots: [Int64: UInt32] = [:]
         var removedCount = 0
+        /// The calls of `discardRemovedVectors`, and how many of them `clearDiscardedSlots` has handled.
         var discards = 0
+        var clearedDiscards = 0
     }
 
     struct Linker {
         let scratch: SearchScratch
-        var clearedDiscards = 0
     }
 
     public let parameters: VectorIndexParameters

@@ -50,7 +50,7 @@ public final class VectorIndexCapture: Sendable {
     /// serialized.
     public func write(to path: String) throws(VectorIndexError) {
         try index.linker.withLock { (linker) throws(VectorIndexError) in
-            index.clearDiscardedSlots(&linker, tombstones)
+            try index.clearDiscardedSlots(linker, tombstones)
             try index.storeVectors(beside: path)
             try index.storage.vectors.file?.sync()
             let temporary = path + ".new"

@@ -34,8 +34,6 @@ final class VectorIndexingJob: @unchecked Sendable {
     private var thread: pthread_t?
     /// When a failed write may be repeated, by the path of the index file.
     private let nextWrites = Mutex<[String: ContinuousClock.Instant]>([:])
-    /// The file of the index that is being compacted, as it was when that began.
-    let compactedPath = Mutex<String?>(nil)
     private var compactNotBefore = ContinuousClock.now
 
     private let growth: DatabaseGrowth?
@@ -118,6 +116,7 @@ final class VectorIndexingJob: @unchecked Sendable {
         if let path = recall.path(of: index) { storeVectors(of: index, beside: path) }
         var linkedCount = 0
         do throws(VectorIndexError) {
+            try index.clearDiscardedSlots()
             // The rebuild does not wait for an idle period, because there may never be one.
             if index.needsRebuild, ContinuousClock.now >= compactNotBefore {
                 // If the rebuild fails, keep linking into the current index until the retry is due.
@@ -154,11 +153,7 @@ final class VectorIndexingJob: @unchecked Sendable {
     }
 
     private func compact(_ recall: RecallIndex, _ index: VectorIndex) throws(VectorIndexError) -> Bool {
-        defer { compactedPath.withLock { $0 = nil } }
-        var temporary = compactedPath.withLock { path in
-            path = recall.path(of: index)
-            return path.map { $0 + ".new" }
-        }
+        var temporary = recall.path(of: index).map { $0 + ".new" }
         if let path = temporary, !hasDiskSpace(index.unstoredBytes(beside: path) + index.memory.total, path) {
             // The copy's vectors then stay in memory, so it waits until it frees as many as it needs.
             guard index.memory.vectors >= index.liveCount * index.parameters.dimension * 4 else {
