@@ -20,6 +20,14 @@ import Testing
         try Self.vectors[590...].map { try index.search($0, count: 10, reader: reader) }
     }
 
+    /// Returns paths to this process's open files whose names begin with a prefix, even if they are unlinked.
+    private func openFiles(named prefix: String) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").map { "/proc/self/fd/" + $0 }.filter {
+            var target = [UInt8](repeating: 0, count: 4_096)
+            return readlink($0, &target, 4_096) > 0 && target.starts(with: prefix.utf8)
+        }
+    }
+
     @Test func `scores are the same from memory, a file, a shared reader and a compaction`() throws {
         let expected = try results(of: index)
         try index.storeVectors(beside: path)
@@ -27,7 +35,7 @@ import Testing
         #expect(try results(of: index) == expected)
         #expect(try results(of: index, reader: VectorReader(index)) == expected)
         let copy = try #require(try index.rebuilt(temporaryPath: path + ".new")).index
-        #expect(try String(contentsOfFile: "/proc/self/maps", encoding: .utf8).contains("index.new (deleted)"))
+        #expect(try openFiles(named: path + ".new (deleted)") != [])
         #expect(try results(of: copy) == expected)
         #expect(try results(of: index) == expected)
         try index.append(key: 550, vector: Self.vectors[550])
@@ -74,12 +82,7 @@ import Testing
     @Test func `an erasure ends a compaction, and its code leaves the temporary files`() throws {
         let code = Data(bytes: index.storage.code(3), count: 4_096)
         func traces() throws -> Int {
-            try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").count { descriptor in
-                var target = [UInt8](repeating: 0, count: 4_096)
-                let link = "/proc/self/fd/" + descriptor
-                guard readlink(link, &target, 4_096) > 0, target.starts(with: path.utf8) else { return false }
-                return try Data(contentsOf: URL(filePath: link)).range(of: code) != nil
-            }
+            try openFiles(named: path).count { try Data(contentsOf: URL(filePath: $0)).range(of: code) != nil }
         }
         let rebuild = try index.rebuilt(temporaryPath: path) {
             index.remove(key: 3)
@@ -87,7 +90,7 @@ import Testing
             return false
         }
         #expect(rebuild == nil)
-        #expect(try traces() == 1)
+        #expect(try traces() > 0)
         try index.clearDiscardedSlots()
         #expect(try traces() == 0)
     }

@@ -10,13 +10,12 @@ struct GraphBuilder {
     let kernels: VectorKernels
     let scratch: SearchScratch
 
-    /// Links a new slot into the graph, unless it has been removed.
+    /// Links a new slot into the graph.
     /// - Returns: the graph's entry point after the insertion.
     func insert(slot: Int, entry: GraphEntry?) -> GraphEntry {
         let level = Int(storage.levels[slot])
         let own = GraphEntry(slot: UInt32(slot), level: level)
         guard let entry else { return own }
-        if storage.isRemoved(slot) { return entry }
         scratch.querySum = kernels.queryOfCode(storage.code(slot), storage.dimension, scratch.query)
         let walk = GraphWalk(storage: storage, kernels: kernels, scratch: scratch, limit: slot)
         var pool = scratch.emptyPool(limit: storage.parameters.constructionBreadth)

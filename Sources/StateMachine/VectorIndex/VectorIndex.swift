@@ -137,7 +137,7 @@ public final class VectorIndex: Sendable {
             guard slot < appended, linkPauses.load(ordering: .sequentiallyConsistent) == 0 else { break }
             try reserveUpperLists(slot)
             let old = GraphEntry(word: entry.load(ordering: .relaxed))
-            let new = builder.insert(slot: slot, entry: old)
+            let new = if let old, isDiscarded(slot) { old } else { builder.insert(slot: slot, entry: old) }
             linkedCount.store(slot + 1, ordering: .releasing)
             if new != old { entry.store(new.word, ordering: .releasing) }
             done += 1
