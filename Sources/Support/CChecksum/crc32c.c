@@ -30,9 +30,40 @@ uint32_t mneme_crc32c_portable(uint32_t crc, const void *data, size_t length) {
 }
 
 #if defined(__x86_64__)
+// The instruction takes three cycles, but one can begin in each cycle, so three adjacent blocks are summed at once.
+enum { BLOCK_BYTES = 256 };
+/// What each byte of a CRC's state contributes after a block of zeros.
+static uint32_t after_block[4][256];
+
+__attribute__((constructor)) static void fill_after_block(void) {
+    uint32_t value = 1u << 31;
+    // One step moves the state's bit down by one, so a single sequence gives the results of all 32 bits.
+    for (int step = 0; step < 8 * BLOCK_BYTES + 32; step++) {
+        int bit = 31 - (step - 8 * BLOCK_BYTES);
+        for (int byte = 0; bit < 32 && byte < 256; byte++)
+            if (byte >> (bit % 8) & 1) after_block[bit / 8][byte] ^= value;
+        value = (value >> 1) ^ ((value & 1) ? 0x82F63B78u : 0);
+    }
+}
+
+static uint64_t skip_block(uint64_t value) {
+    return after_block[0][value & 0xff] ^ after_block[1][(value >> 8) & 0xff] ^ after_block[2][(value >> 16) & 0xff]
+        ^ after_block[3][value >> 24];
+}
+
 __attribute__((target("sse4.2"))) static uint32_t crc32c_hardware(uint32_t crc, const void *data, size_t length) {
     const uint8_t *p = data;
     uint64_t value = (uint32_t)~crc;
+    for (; length >= 3 * BLOCK_BYTES; p += 3 * BLOCK_BYTES, length -= 3 * BLOCK_BYTES) {
+        uint64_t sums[3] = {0, 0, 0};
+        for (int offset = 0; offset < BLOCK_BYTES; offset += 8)
+            for (int block = 0; block < 3; block++) {
+                uint64_t word;
+                memcpy(&word, p + block * BLOCK_BYTES + offset, 8);
+                sums[block] = __builtin_ia32_crc32di(sums[block], word);
+            }
+        for (int block = 0; block < 3; block++) value = skip_block(value) ^ sums[block];
+    }
     while (length >= 8) {
         uint64_t word;
         memcpy(&word, p, 8);
