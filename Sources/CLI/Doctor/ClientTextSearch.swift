@@ -71,6 +71,10 @@ struct ClientTextSearch {
     private static func removedIDs(
         in namespace: String?, from client: StoreClient, limit: Int
     ) async throws -> Set<String>? {
+        // Storing so many memories has probably made the log too long, and reading it to find out takes seconds.
+        if namespace == nil, try await client.get("/api/v1/stats").integer("total") / changesPerMemory > limit {
+            return nil
+        }
         var ids = Set<String>()
         var changes = 0
         var before: String?
