@@ -260,8 +260,8 @@ def compare(builds: list[Build], peers: dict[str, Recall], peer_files: list[Path
     each(Build.wait_until_quiet)
     step("Building the graph", Build.build_graph, has_client=True)
     with cached([build.data / "store" for build in builds] + peer_files):
-        show("Recall in a namespace", time_recalls(recalls | peers, count, is_wide=False, rounds=3))
-        show("Recall over all", time_recalls(recalls, count, is_wide=True, rounds=2))
+        show("Recall in a namespace", time_recalls(recalls | peers, count, is_wide=False, rounds=6))
+        show("Recall over all", time_recalls(recalls, count, is_wide=True, rounds=6))
     step("Steady", lambda _: time.sleep(5))
     step("`mneme stats`", lambda build: build.run("stats"))
     step("`mneme doctor`", lambda build: build.run("doctor"))
