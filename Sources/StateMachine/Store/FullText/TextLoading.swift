@@ -68,7 +68,6 @@ extension MemoryStore {
     /// Starts to load the empty caches of a large store, so that its next requests do not compete with that. A store
     /// without an embedding model may never be recalled from, and loaded caches add to the cost of each write.
     public func preloadCaches() {
-        indexingJob?.allowVerification()
         let index = self.index
         let isWorthwhile = index.state.withLock { $0.directory.count >= options.preloadRowsMin && !$0.models.isEmpty }
         guard options.loadsTextsInBackground, isWorthwhile, index.statistics.beginPreload() else { return }
