@@ -5,7 +5,7 @@ public struct Footprint: Sendable {
     public var memoryIDs: [String] = []
     /// The prefixes of the ranges of records that it removes. An empty one covers all records.
     public var prefixes: [String] = []
-    /// Whether a shard needs to own no part of `prefixes`.
+    /// Whether a shard may apply it without owning any part of `prefixes`.
     var allowsFormerOwner = false
     /// The names whose standards it sets, which may be patterns.
     var standards: [String] = []

@@ -42,8 +42,8 @@ extension VectorIndex {
     /// - Parameters:
     ///   - temporaryPath: the name for temporary files. With it, this index leaves private memory before the copy is built,
     ///     and the copy's vectors go to a file.
-    ///   - shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil. So it
-    ///     is after `discardRemovedVectors`, because the copy may have those vectors.
+    ///   - shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil.
+    ///     A call of `discardRemovedVectors` abandons it too, because the copy may have those vectors.
     public func rebuilt(
         temporaryPath: String? = nil, shouldStop: () -> Bool = { false }
     ) throws(VectorIndexError) -> VectorIndexRebuild? {
