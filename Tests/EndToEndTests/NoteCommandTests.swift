@@ -86,6 +86,7 @@ struct NoteCommandTests {
             mneme update $(holder 5433) --title Database
             mneme get $(holder 5433) --json > renamed
             lacks MongoDB renamed
+            jq -e '[.memory.metadata.mined_title[]] == [null]' renamed
             echo more >> choice.md
             mneme mine choice.md -n shop
             says Database mneme list

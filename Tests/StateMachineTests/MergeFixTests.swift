@@ -3,7 +3,7 @@ import Testing
 @testable import StateMachine
 @testable import Store
 
-/// The rules of feature level 15 for rows from peers and imports.
+/// The rules of feature level 15 for rows from peers, imports and notes.
 @Suite struct MergeFixTests {
     enum Exchange: CaseIterable { case none, receivedPush, peers }
 
@@ -122,6 +122,17 @@ import Testing
             let command = ImportCommand(memories: rows.map { ImportedMemory($0) }, at: time(9))
             try test.apply(.mergeRows(MergeRowsCommand(rows: command, rule: .newer)))
             return try test.liveTexts == ["one", "two"]
+        }
+    }
+
+    @Test func `a new title removes a note's mined title, and another update keeps it`() throws {
+        try expectRule(from: Self.level) { test in
+            let mined = #"{"mined_title":{"hash":"Secret"}}"#
+            try test.apply(.store(storing("A", metadata: mined)))
+            try test.apply(.update(UpdateCommand(id: "A", priority: 7, at: time(1))))
+            #expect(try test.memory("A")?.metadata == mined)
+            try test.apply(.update(UpdateCommand(id: "A", title: "Clean", at: time(2))))
+            return try test.memory("A")?.metadata == #"{"mined_title":{"hash":null}}"#
         }
     }
 

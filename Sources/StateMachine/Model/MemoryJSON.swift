@@ -54,6 +54,14 @@ extension Memory {
         metadata = fields.text
     }
 
+    /// Removes the text of a note's present title. The hash stays, because it tells `mine` that a user chose the title.
+    mutating func removeMinedTitle() {
+        var fields = metadataObject
+        guard let titles = fields[MetadataKey.minedTitle]?.objectValue else { return }
+        fields[MetadataKey.minedTitle] = .object(JSONObject(titles.members.map { ($0.key, .null) }))
+        metadata = fields.text
+    }
+
     private static func object(_ text: String) -> JSONValue {
         do {
             let value = try JSONValue.parse(text)

@@ -40,4 +40,6 @@ extension ApplyRule {
     static let importEndsLink = mergeFixes
     /// An import does not merge two ids whose titles differ in Unicode composition.
     static let importKeepsTitlesApart = mergeFixes
+    /// An update of a mined note's title also removes the title that its metadata has.
+    static let titleReplacesMinedTitle = mergeFixes
 }

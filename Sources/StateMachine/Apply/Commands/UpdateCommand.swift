@@ -161,6 +161,7 @@ extension ApplyContext {
         var updated = changed
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
         if meta.has(.historyFixes), !isReverting, !command.restates { updated.keepDate(of: existing.memory) }
+        if command.title != nil, meta.has(.titleReplacesMinedTitle), !isReverting { updated.removeMinedTitle() }
         noteSharing(
             of: &updated, over: existing.memory,
             isConfirmed: command.restates || updated.priority > existing.memory.priority)
