@@ -198,7 +198,8 @@ let commandLine: [Target] = [
     .target(
         name: "Mining",
         dependencies: [
-            "ClusterTools", "CZlib", "Import", "JSON", "MnemeCrypto", "PersonalNode", "Posix", "Projects",
+            // It passes on the options of Client without importing it. See `reexports`.
+            "Client", "ClusterTools", "CZlib", "Import", "JSON", "MnemeCrypto", "PersonalNode", "Posix", "Projects",
             "StoreAccess", "TextFormats",
         ], path: "Sources/CLI/Mining"),
     .target(
@@ -344,7 +345,7 @@ let tests: [Target] = [
     .testTarget(
         name: "ClusterToolsTests", dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "TestSupport"]),
     .testTarget(name: "CombinationsTests", dependencies: ["Combinations", "Operations"]),
-    .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON"]),
+    .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON", "StoreAccess", "TestSupport"]),
     .testTarget(
         name: "DrillsTests",
         dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "TestSupport", nioCore, nioPosix]),
