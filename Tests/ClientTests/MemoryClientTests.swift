@@ -1,4 +1,5 @@
 import Client
+import Glibc
 import Synchronization
 import Testing
 
@@ -294,5 +295,21 @@ struct MemoryClientTests {
             return
         }
         #expect(key == "k")
+    }
+
+    @Test func `an erasure outlasts the timeout while a node scans, and is not sent to it again`() async throws {
+        let scanning = try ScriptedNode { _ in
+            usleep(600_000)
+            return .json(200, #"{"erasure":7,"id":"id-1","at":"now"}"#)
+        }
+        let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader) }
+        defer { for node in [scanning, leaderless] { node.stop() } }
+        var options = ClientOptions(attemptTimeoutMilliseconds: 100, callTimeoutMilliseconds: 300)
+        options.erasureScanMilliseconds = 3_600_000
+        let both = MemoryClient(endpoints: [scanning.endpoint, leaderless.endpoint], options: options)
+        #expect(try await both.erase(id: "id-1")?.number == 7)
+        #expect(scanning.requests.count == 1)
+        let refused = MemoryClient(endpoints: [leaderless.endpoint], options: options)
+        await #expect(throws: ClientError.self) { try await refused.erase(id: "id-1") }
     }
 }

@@ -31,10 +31,8 @@ struct ErasureArguments: ParsableArguments {
 
     func connect() async throws -> MemoryClient {
         var options = client.options(agentID: try CallerIdentity.agentID(flag: agentId))
-        let endpoints = try await client.memoryEndpoints()
-        // An erasure scans the store for derived memories. A new attempt at the same node would only begin that again.
-        if endpoints.count == 1 { options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds }
-        return MemoryClient(endpoints: endpoints, options: options)
+        options.erasureScanMilliseconds = Int64(max(wait, client.timeout)) * 1_000
+        return MemoryClient(endpoints: try await client.memoryEndpoints(), options: options)
     }
 
     func confirm(_ question: String) throws { if asks { try ask(question) } }

@@ -45,6 +45,8 @@ public struct ClientOptions: Hashable, Sendable {
     public var ifLease = getenv(ClientOptions.leaseVariable).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
     /// The only shard of a fleet that serves the requests, sent as `X-Mneme-Shard`.
     package var shard: String?
+    /// How much longer than other requests an erasure may take to search for derived memories.
+    package var erasureScanMilliseconds: Int64 = 0
 
     /// Creates options. `apiKey` defaults to `environmentKey`, and surrounding whitespace is removed from it.
     public init(

@@ -20,6 +20,9 @@ public struct ClientRequest: Hashable, Sendable {
     public var body: [UInt8]?
     /// The key that makes a write safe to retry. Leave it nil for reads.
     public var idempotencyKey: String?
+    /// The extra time of each attempt, for a request that scans the store. A retry would only begin that scan again. No
+    /// attempt starts after the call's timeout.
+    var scanMilliseconds: Int64 = 0
 
     public init(
         method: String, target: String, headers: [Header] = [], body: [UInt8]? = nil, idempotencyKey: String? = nil

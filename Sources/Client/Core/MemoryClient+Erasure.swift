@@ -42,7 +42,7 @@ extension MemoryClient {
     }
 
     package func erase(id: String, body: JSONValue) async throws(ClientError) -> ErasureReport? {
-        let result = try await send(
+        let result = try await sendScanning(
             ClientRequest(
                 method: "POST", target: "/api/v2/memories/\(QueryString.percentEncoded(id))/erase",
                 body: body.encoded(), idempotencyKey: IdempotencyKey.random()))
@@ -54,11 +54,17 @@ extension MemoryClient {
     /// Returns the `ids` that can be erased in a namespace and below it, and those that have `moved` out of it.
     package func erasable(in namespace: String) async throws(ClientError) -> JSONValue {
         let target = "/api/v2/erasable?namespace=" + QueryString.percentEncoded(namespace)
-        let result = try await send(ClientRequest(method: "GET", target: target))
+        let result = try await sendScanning(ClientRequest(method: "GET", target: target))
         guard result.response.status != 404 else {
             throw .invalidRequest("the node is too old to erase a namespace; upgrade all nodes")
         }
         return .object(try object(result))
+    }
+
+    private func sendScanning(_ request: ClientRequest) async throws(ClientError) -> Answer {
+        var request = request
+        request.scanMilliseconds = options.erasureScanMilliseconds
+        return try await send(request)
     }
 
     /// Starts the erasure of the records that `space` or `prefix`, and optionally `key`, select.

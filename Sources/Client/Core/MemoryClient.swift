@@ -105,7 +105,8 @@ public actor MemoryClient {
                 isFirst = false
                 let timeout = max(1, min(options.attemptTimeoutMilliseconds, remaining))
                 let message = try prepared(Self.limitingWait(request, to: timeout), for: endpoints[index])
-                race.begin(index) { await self.attempt(request, message, index: index, timeoutMilliseconds: timeout) }
+                let limit = timeout + request.scanMilliseconds
+                race.begin(index) { await self.attempt(request, message, index: index, timeoutMilliseconds: limit) }
                 if let winner = try await race.wait(milliseconds: hedgeMilliseconds, for: index) { return winner }
             }
             let pause = options.roundPauseMilliseconds
