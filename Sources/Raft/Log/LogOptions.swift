@@ -29,8 +29,9 @@ public struct LogOptions: Sendable {
     public var storageShortBytes: UInt64?
     /// Free space is checked whenever this many bytes have been written, and also once a second.
     public var storageCheckBytes: Int
-    /// The approximate maximum size of the entries that a compaction retains for lagging followers.
-    public var keepBytesMax: UInt64 = 1 << 30
+    /// The approximate maximum size of the entries that a compaction retains for lagging followers. Each start
+    /// reads and verifies them.
+    public var keepBytesMax: UInt64 = 256 << 20
     /// Generates the salt for each new segment. The salt is not secret and only needs to differ between files.
     public var makeSalt: @Sendable () -> UInt64
 
