@@ -136,7 +136,7 @@ public struct ClusterUp: Sendable {
             let quoted = path.replacing("'", with: #"'\''"#)
             console.line("  export \(ClientTrust.variable)='\(quoted)'")
         }
-        console.line("  mneme store -T \"First note\" -c \"Any node takes it\"")
+        console.line("  mneme remember \"Any node can store this note\"")
         console.line("  mneme recall \"note\"")
         console.line(fleet == nil ? "  mneme cluster status --watch" : "  mneme fleet status")
         console.line()
