@@ -179,6 +179,16 @@ import struct RaftCore.SplitMix64
         #expect(try test.store.problems() == [])
     }
 
+    @Test func `a store finds a damaged file of vectors before a search does`() throws {
+        let test = try Self.store()
+        try Self.fill(test, 0..<600)
+        try test.reopen()
+        #expect(try truncate(Self.file(test) + ".floats", 0) == 0)
+        test.store.startVerifyingVectors()
+        for _ in 0..<6_000 where test.store.hasVectors() { usleep(10_000) }
+        #expect(!test.store.hasVectors())
+    }
+
     @Test func `the index is compacted after deletions while writes and reads continue`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<3_000)

@@ -102,6 +102,7 @@ public final class NodeServer: Sendable {
                 Task { await personal.monitor(listeners[0], ending, files, leases) { store.vectorCount() } })
         }
         defer { for task in background { task.cancel() } }
+        store.startVerifyingVectors()
         let end = try await serve(listeners, node, until: stopSignal ?? TerminationSignal.stream(), ending)
         logger.info("stopping")
         if end == .stopped { await service.touches.drain() }

@@ -123,11 +123,15 @@ package final class Statement {
 
     package func optionalText(_ column: Int32) -> String? { isNull(column) ? nil : text(column) }
 
-    /// Calls `body` with the bytes of a text column. They are valid only until the next `step`.
-    package func withBytes<Result>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+    /// Returns the bytes of a text column. They are valid only until the next `step`.
+    package func bytes(_ column: Int32) -> UnsafeRawBufferPointer {
         let start = sqlite3_column_text(handle, column)
-        let count = start == nil ? 0 : Int(sqlite3_column_bytes(handle, column))
-        return body(UnsafeRawBufferPointer(start: start, count: count))
+        return UnsafeRawBufferPointer(start: start, count: start == nil ? 0 : Int(sqlite3_column_bytes(handle, column)))
+    }
+
+    /// Calls `body` with the bytes of a text column. In a hot loop of another module, `bytes` is faster.
+    package func withBytes<Result>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
+        body(bytes(column))
     }
 
     package func blob(_ column: Int32) -> [UInt8] {

@@ -309,6 +309,9 @@ public final class MemoryStore: @unchecked Sendable {
         }
     }
 
+    /// Verifies the files of the vectors in the background. Call it after the start, which needs the disk itself.
+    public func startVerifyingVectors() { indexingJob?.allowVerification() }
+
     /// Replaces the whole state with a snapshot file whose checksum the caller has verified. The file is consumed. A
     /// crash leaves either the complete old state or the complete new one.
     /// - Throws: if the file is not at `index` and `term`, or is not newer than the applied state. The store stays

@@ -24,7 +24,7 @@ public struct StoreOptions: Hashable, Sendable {
     /// From this many memories on, `preloadCaches` starts that thread before a recall has missed them.
     var preloadRowsMin = 20_000
     /// `countCommonWords` counts the words that are in this many memories.
-    var commonWordRowsMin = 50_000
+    var commonWordRowsMin = 200_000
     /// An idle store merges its full-text index once a fifth of its memories, and at least this many, have been
     /// removed.
     public var mergeRowsMin: Int64 = 1_000

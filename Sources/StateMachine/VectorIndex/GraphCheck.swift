@@ -52,15 +52,13 @@ struct GraphCheck {
     }
 
     private func checkList(_ slot: Int, layer: Int) throws(VectorIndexError) {
-        var hasEnded = false
-        for link in storage.list(slot, layer: layer) {
-            if link == UInt32.max {
-                hasEnded = true
-                continue
-            }
-            guard !hasEnded, Int(link) < header.linked, Int(storage.levels[Int(link)]) >= layer else {
-                throw .damaged("slot \(slot) has an invalid link")
-            }
+        let list = storage.list(slot, layer: layer)
+        let linked = UInt32(clamping: header.linked)
+        let links = list.prefix { $0 < linked }
+        // Every slot is in layer 0, and looking that up would miss the CPU's cache for each link.
+        let areInLayer = layer == 0 || links.allSatisfy { Int(storage.levels[Int($0)]) >= layer }
+        guard areInLayer, list[links.endIndex...].allSatisfy({ $0 == UInt32.max }) else {
+            throw .damaged("slot \(slot) has an invalid link")
         }
     }
 }

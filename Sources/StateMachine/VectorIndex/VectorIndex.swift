@@ -190,7 +190,11 @@ public final class VectorIndex: Sendable {
 
     /// Returns the slot and key of every live vector from slot `first` onward, in slot order.
     public func keysBySlot(from first: Int = 0) -> [(slot: Int, key: Int64)] {
-        (first..<max(first, slotCount)).compactMap { storage.isRemoved($0) ? nil : ($0, storage.keys[$0]) }
+        let slots = first..<max(first, slotCount)
+        var live: [(slot: Int, key: Int64)] = []
+        live.reserveCapacity(slots.count)
+        for slot in slots where !storage.isRemoved(slot) { live.append((slot, storage.keys[slot])) }
+        return live
     }
 
     /// The dot product of a query and a key's vector; nil if the key has none.

@@ -41,12 +41,12 @@ extension MemoryStore {
     private static let sampledRows = 256
     private static let commonWordsMax = 128
 
-    /// Counts the words that a sample suggests are common. Call it before serving: counting one takes as long as many
-    /// recalls, so the first recalls would wait for each other until they are refused.
+    /// Counts the words that a sample suggests are common. Call it before serving: counting one takes longer than a
+    /// recall, so the first recalls would wait for each other until they are refused.
     public func countCommonWords() throws(StoreError) {
         let rowsMin = options.commonWordRowsMin
         let total = index.state.withLock { $0.directory.count }
-        guard total >= 4 * rowsMin else { return }
+        guard total >= rowsMin else { return }
         try readCommitted { (reader) throws(StoreError) in
             var occurrences: [String: Int] = [:]
             for step in 0..<Int64(Self.sampledRows) {

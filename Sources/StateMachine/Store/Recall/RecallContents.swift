@@ -38,8 +38,7 @@ struct RecallContents {
         state.labels.validFrom = appliedIndex
         let lengths = try Self.readLengths(database)
         let isShort = { (row: Int64) in lengths.map { $0[row] ?? 0 <= Self.examinedTokensMax } ?? false }
-        try database.rowPredicate.with(isShort) { () throws(StoreError) in try readRows(database) }
-        lengths?.each { state.directory.measure($0, words: Int($1)) }
+        try database.rowPredicate.with(isShort) { () throws(StoreError) in try readRows(database, lengths) }
         for source in sources {
             var kept = source.existing
             if source.hasFile, let path = source.path { kept = open(path, source.model) }
@@ -65,7 +64,7 @@ struct RecallContents {
         }
     }
 
-    private mutating func readRows(_ database: Database) throws(StoreError) {
+    private mutating func readRows(_ database: Database, _ lengths: RowChunks<UInt32>?) throws(StoreError) {
         let accesses = try Self.readAccessCounts(database)
         let statement = try database.statement(
             """
@@ -81,23 +80,23 @@ struct RecallContents {
             let row = statement.int64(0)
             let scoreBound = ScoreUpperBound(
                 priority: statement.int64(8), accessCount: accesses[row].map { Int64($0) } ?? statement.int64(9),
-                confidence: statement.double(10), updated: statement.withBytes(11, Timestamp.instant(bytes:)))
+                confidence: statement.double(10), updated: Timestamp.instant(bytes: statement.bytes(11)))
             let attributes = RowAttributes(
                 namespace: statement.text(1),
                 tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid,
-                scope: statement.withBytes(3, RowScope.number(bytes:)),
-                created: statement.withBytes(4, SortableTime.pack(bytes:)),
-                expires: statement.withBytes(5, SortableTime.pack(bytes:)),
+                scope: RowScope.number(bytes: statement.bytes(3)),
+                created: SortableTime.pack(bytes: statement.bytes(4)),
+                expires: SortableTime.pack(bytes: statement.bytes(5)),
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
                 scoreBound: scoreBound, author: statement.optionalText(12),
-                isPlainNote: !statement.isNull(13) && statement.withBytes(13, ConversationTurns.isPlainNote))
+                isPlainNote: !statement.isNull(13) && ConversationTurns.isPlainNote(statement.bytes(13)))
             let name = attributes.namespace
             var namespace = namespaces[name]
             if namespace?.name.hasSameBytes(as: name) != true {
                 namespace = (name, state.directory.namespaces.add(name), RowLabels.labels(inNamespace: name))
                 namespaces[name] = namespace
             }
-            state.directory.write(row, attributes, namespace: namespace?.number)
+            state.directory.write(row, attributes, namespace: namespace?.number, words: lengths?[row])
             labels.removeAll(keepingCapacity: true)
             labels += namespace?.labels ?? []
             RowLabels.addOwnLabels(of: attributes, to: &labels)
@@ -124,7 +123,7 @@ struct RecallContents {
         let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
         defer { statement.reset() }
         while try statement.step() {
-            lengths.set(statement.int64(0), UInt32(clamping: statement.withBytes(1, MatchedRow.length(ofSizes:))))
+            lengths.set(statement.int64(0), UInt32(clamping: MatchedRow.length(ofSizes: statement.bytes(1))))
         }
         guard database.has(.externalVectors) else { return lengths }
         for row in try database.rows("SELECT row FROM memories_fts_tail", [], { $0.int64(0) }) {

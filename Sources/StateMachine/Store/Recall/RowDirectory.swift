@@ -60,8 +60,10 @@ struct RowDirectory {
 
     // MARK: changes
 
-    /// - Parameter namespace: the number of the row's namespace, if the caller knows it.
-    mutating func write(_ row: Int64, _ info: RowAttributes, namespace: UInt32? = nil) {
+    /// - Parameters:
+    ///   - namespace: the number of the row's namespace, if the caller knows it.
+    ///   - words: the row's token count, likewise.
+    mutating func write(_ row: Int64, _ info: RowAttributes, namespace: UInt32? = nil, words: UInt32? = nil) {
         guard row >= 0 else { return }
         let old = packed(row)
         var packed = Packed()
@@ -74,7 +76,7 @@ struct RowDirectory {
         packed.version = info.version
         packed.scoreBound = info.scoreBound
         // Keep the token count. A change of the text is reported separately, through `measure`.
-        packed.words = old?.words ?? 0
+        packed.words = words.map { UInt16(exactly: $0) ?? 0 } ?? old?.words ?? 0
         if let old, old.namespace == packed.namespace {
             packed.previous = old.previous
             packed.next = old.next

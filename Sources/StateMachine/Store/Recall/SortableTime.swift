@@ -7,24 +7,17 @@ enum SortableTime {
     static func pack(_ text: String) -> UInt64? { text.withRawBytes(pack(bytes:)) }
 
     static func pack(bytes: UnsafeRawBufferPointer) -> UInt64? {
+        guard bytes.count >= 19, bytes[4] == UInt8(ascii: "-"), bytes[7] == UInt8(ascii: "-"),
+            bytes[10] == UInt8(ascii: "T"), bytes[13] == UInt8(ascii: ":"), bytes[16] == UInt8(ascii: ":")
+        else { return nil }
         var packed: UInt64 = 0
-        var position = 0
-        for byte in bytes {
-            if position == 19 { break }
-            switch position {
-            case 4, 7:
-                guard byte == UInt8(ascii: "-") else { return nil }
-            case 10:
-                guard byte == UInt8(ascii: "T") else { return nil }
-            case 13, 16:
-                guard byte == UInt8(ascii: ":") else { return nil }
-            default:
-                guard byte >= 0x30, byte <= 0x39 else { return nil }
-                packed = packed * 10 + UInt64(byte - 0x30)
-            }
-            position += 1
+        for position in [0, 2, 5, 8, 11, 14, 17] {
+            let tens = bytes[position] &- UInt8(ascii: "0")
+            let ones = bytes[position + 1] &- UInt8(ascii: "0")
+            guard tens < 10, ones < 10 else { return nil }
+            packed = packed * 100 + UInt64(tens * 10 + ones)
         }
-        return position == 19 ? packed : nil
+        return packed
     }
 
     private static let earliest = Array("0000-00-00T00:00:00".utf8)

@@ -31,6 +31,7 @@ final class VectorIndexingJob: @unchecked Sendable {
     let progress = ThreadSignal()
     private let current: Mutex<RecallIndex?>
     private let lastWarning = Mutex<String?>(nil)
+    private let mayVerify = Atomic(false)
     private var thread: pthread_t?
     /// When a failed write may be repeated, by the path of the index file.
     private let nextWrites = Mutex<[String: ContinuousClock.Instant]>([:])
@@ -48,6 +49,11 @@ final class VectorIndexingJob: @unchecked Sendable {
     func serve(_ index: RecallIndex) {
         current.withLock { $0 = index }
         signal.notify()
+    }
+
+    /// Lets the job read the files of the vectors once. A start verifies only their ends.
+    func allowVerification() {
+        if !mayVerify.exchange(true, ordering: .releasing) { signal.notify() }
     }
 
     /// Returns and clears the most recent warning.
@@ -89,11 +95,13 @@ final class VectorIndexingJob: @unchecked Sendable {
     }
 
     private func run() {
-        // The first signal comes from `serve`. A start verifies only the end of each file of vectors.
-        signal.wait(beyond: 0)
-        for index in current.withLock({ $0 })?.vectorIndexes ?? [] { index.verifyVectors { signal.hasEnded } }
+        var hasVerified = false
         while !signal.hasEnded {
             let seen = signal.count
+            if !hasVerified, mayVerify.load(ordering: .acquiring) {
+                for index in current.withLock({ $0 })?.vectorIndexes ?? [] { index.verifyVectors { signal.hasEnded } }
+                hasVerified = true
+            }
             let isBusy = work()
             progress.notify()
             if !isBusy { signal.wait(beyond: seen) }
