@@ -438,6 +438,10 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
             f"| {latency(recalls)} | {latency(stores)} | {processor * 1000:.2f} | {found} "
             f"| {busiest * 1000:.2f} | {own[0]:.0f}, {latency(rounds[0].recalls)} |"
         )
+    for count, name in results:
+        if name == "Baseline" and name != reference:
+            ratio = paired_ratio(rates(count, "Mneme"), rates(count, name))
+            print(f"\nMneme's ratio to the baseline with {count} clients is {ratio}.")
 
 
 async def compare(name: str, systems: list[System], options: argparse.Namespace) -> None:
