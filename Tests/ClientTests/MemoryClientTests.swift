@@ -1,5 +1,5 @@
 import Client
-import Glibc
+import Dispatch
 import Synchronization
 import Testing
 
@@ -297,19 +297,23 @@ struct MemoryClientTests {
         #expect(key == "k")
     }
 
-    @Test func `an erasure outlasts the timeout while a node scans, and is not sent to it again`() async throws {
+    @Test func `an erasure waits for a node that scans without a retry, but not for one that refuses`() async throws {
+        let scanned = DispatchSemaphore(value: 0)
         let scanning = try ScriptedNode { _ in
-            usleep(600_000)
+            scanned.wait()
             return .json(200, #"{"erasure":7,"id":"id-1","at":"now"}"#)
         }
         let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader) }
         defer { for node in [scanning, leaderless] { node.stop() } }
-        var options = ClientOptions(attemptTimeoutMilliseconds: 100, callTimeoutMilliseconds: 300)
+        var options = ClientOptions(attemptTimeoutMilliseconds: 100, callTimeoutMilliseconds: 1_000)
         options.erasureScanMilliseconds = 3_600_000
         let both = MemoryClient(endpoints: [scanning.endpoint, leaderless.endpoint], options: options)
-        #expect(try await both.erase(id: "id-1")?.number == 7)
-        #expect(scanning.requests.count == 1)
+        async let report = both.erase(id: "id-1")
         let refused = MemoryClient(endpoints: [leaderless.endpoint], options: options)
         await #expect(throws: ClientError.self) { try await refused.erase(id: "id-1") }
+        scanned.signal()
+        let number = try await report?.number
+        #expect(number == 7)
+        #expect(scanning.requests.count == 1)
     }
 }

@@ -5,6 +5,7 @@ import Testing
 @testable import Doctor
 @testable import TestSupport
 
+/// How much of a cluster `mneme doctor` searches for the text of agent clients.
 @Suite struct ClientTextSearchTests {
     @Test(arguments: [(1_000, true), (1_000_000, false)])
     func `the search reads the whole audit log, or says that it did not`(memories: Int, isWhole: Bool) async throws {

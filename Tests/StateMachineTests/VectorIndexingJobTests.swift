@@ -185,7 +185,7 @@ import struct RaftCore.SplitMix64
         try test.reopen()
         #expect(try truncate(Self.file(test) + ".floats", 0) == 0)
         test.store.startVerifyingVectors()
-        for _ in 0..<6_000 where test.store.hasVectors() { usleep(10_000) }
+        try Self.wait(test) { _ in !test.store.hasVectors() }
         #expect(!test.store.hasVectors())
     }
 
