@@ -26,8 +26,10 @@ struct ClientArguments: ParsableArguments {
     @Flag(name: .long, help: "Print one line of JSON.")
     var json = false
 
+    static let defaultTimeout = 20
+
     @Option(name: .long, help: "Timeout of a request in seconds, including retries.")
-    var timeout = 20
+    var timeout = ClientArguments.defaultTimeout
 
     @Option(name: .long, help: "API key for the nodes. (env MNEME_API_KEY, MNEME_API_KEY_FILE)")
     var apiKey: String?

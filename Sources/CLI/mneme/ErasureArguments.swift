@@ -31,7 +31,9 @@ struct ErasureArguments: ParsableArguments {
 
     func connect() async throws -> MemoryClient {
         var options = client.options(agentID: try CallerIdentity.agentID(flag: agentId))
-        options.erasureScanMilliseconds = Int64(max(wait, client.timeout)) * 1_000
+        // An erasure scans the store for derived memories. A new attempt at the same node would only begin that again.
+        options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds
+        if client.timeout == ClientArguments.defaultTimeout { options.erasureScanMilliseconds = Int64(wait) * 1_000 }
         return MemoryClient(endpoints: try await client.memoryEndpoints(), options: options)
     }
 
