@@ -60,7 +60,7 @@ extension ExternalModel {
             var model = ExternalModel(endpoint: row.text(1), name: row.text(2))
             (model.tag, model.answeredName) = (row.text(0), row.text(3))
             (model.queryPrefix, model.documentPrefix) = (row.text(4), row.text(5))
-            (model.inputBytesMax, model.fingerprint) = (Int(row.int64(6)), row.withBytes(7, VectorBytes.floats))
+            (model.inputBytesMax, model.fingerprint) = (Int(row.int64(6)), VectorBytes.floats(row.bytes(7)))
             return model
         }
     }

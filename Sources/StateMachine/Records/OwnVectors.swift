@@ -106,7 +106,7 @@ extension Database {
     package func ownVectors(_ version: Int64) throws(StoreError) -> OwnVectors? {
         guard has(.externalVectors) else { return nil }
         return try row("SELECT dimension, vectors FROM record_vectors WHERE version = ?1", [.integer(version)]) { row in
-            OwnVectors(stored: row.withBytes(1, VectorBytes.floats), dimension: Int(row.int64(0)))
+            OwnVectors(stored: VectorBytes.floats(row.bytes(1)), dimension: Int(row.int64(0)))
         }
     }
 

@@ -145,7 +145,7 @@ extension StoreReader {
             """, [.integer(row), .text(model)]
         ) { statement in
             let count = Int(statement.int64(0))
-            guard count > 0 else { return [VectorBytes.halfBytes(statement.withBytes(1) { VectorBytes.floats($0) })] }
+            guard count > 0 else { return [VectorBytes.halfBytes(VectorBytes.floats(statement.bytes(1)))] }
             let bytes = statement.blob(1)
             return (0..<count).map { Array(bytes[($0 * bytes.count / count)..<(($0 + 1) * bytes.count / count)]) }
         } ?? []

@@ -167,7 +167,7 @@ extension Database {
     /// Returns the token count of the text that the full-text index has for a row, if any.
     func indexedLength(of number: Int64) throws(StoreError) -> Int? {
         try row("SELECT sz FROM memories_fts_docsize WHERE id = ?1", [.integer(number)]) {
-            $0.withBytes(0, MatchedRow.length(ofSizes:))
+            MatchedRow.length(ofSizes: $0.bytes(0))
         }
     }
 }

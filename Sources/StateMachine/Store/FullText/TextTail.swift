@@ -63,12 +63,11 @@ final class TextTail {
             for column in 0..<3 {
                 // Leave a gap between columns, because a phrase cannot span two of them.
                 let start = documents.count << 32 + column
-                _ = columns.withBytes(Int32(column)) { text in
-                    database.segmenter.tokenize(text, for: .document) { token, isColocated in
-                        if !isColocated { length += 1 }
-                        postings[TokenSequence.hash(token), default: []].append(start + length)
-                        return 0
-                    }
+                let text = columns.bytes(Int32(column))
+                _ = database.segmenter.tokenize(text, for: .document) { token, isColocated in
+                    if !isColocated { length += 1 }
+                    postings[TokenSequence.hash(token), default: []].append(start + length)
+                    return 0
                 }
             }
             currentDocuments[row] = documents.count

@@ -78,10 +78,9 @@ final class WordRank {
             preconditionFailure("`readsColumns` must be true before this call")
         }
         for column: Int32 in 0..<3 {
-            row.withBytes(column) { text in
-                counts.read(text, segmenter)
-                bytesRead += text.count
-            }
+            let text = row.bytes(column)
+            counts.read(text, segmenter)
+            bytesRead += text.count
         }
         return rank(keeping: &counts)
     }

@@ -74,14 +74,14 @@ extension Database {
         let single = try statement("SELECT row, vector FROM vectors \(condition)")
         defer { single.reset() }
         try single.bind(values)
-        while try single.step() { body(single.int64(0), [single.withBytes(1) { VectorBytes.floats($0) }]) }
+        while try single.step() { body(single.int64(0), [VectorBytes.floats(single.bytes(1))]) }
         guard has(.embeddingModels) else { return }
         let several = try statement("SELECT row, count, vectors FROM passages \(condition)")
         defer { several.reset() }
         try several.bind(values)
         while try several.step() {
             let count = Int(min(several.int64(1), Int64(Passages.vectorsMax)))
-            body(several.int64(0), several.withBytes(2) { VectorBytes.vectors(ofHalves: $0, count: count) })
+            body(several.int64(0), VectorBytes.vectors(ofHalves: several.bytes(2), count: count))
         }
     }
 }

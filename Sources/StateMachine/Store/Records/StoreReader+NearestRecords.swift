@@ -63,7 +63,7 @@ extension StoreReader {
                 [.blob(range.lower), .blob(range.upper)]
             ) { row in
                 if row.int64(1) == vector.dimension {
-                    bounded.append((row.int64(0), row.withBytes(2, code.bound)))
+                    bounded.append((row.int64(0), code.bound(ofCosinesTo: row.bytes(2))))
                 } else {
                     others.append((row.int64(0), Int(row.int64(1))))
                 }

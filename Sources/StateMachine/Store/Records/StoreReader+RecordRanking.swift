@@ -86,7 +86,7 @@ extension StoreReader {
             try statement.bind(2, model)
             guard try statement.step() else { return nil }
             let count = Int(statement.int64(0))
-            return statement.withBytes(1) { VectorBytes.vectors(ofHalves: $0, count: count) }.cosines(to: vector).max()
+            return VectorBytes.vectors(ofHalves: statement.bytes(1), count: count).cosines(to: vector).max()
         }
     }
 
@@ -110,7 +110,7 @@ extension StoreReader {
             defer { statement.reset() }
             try statement.bind(1, version)
             guard try statement.step() else { continue }
-            statement.withBytes(0) { counts.read($0, database.segmenter) }
+            counts.read(statement.bytes(0), database.segmenter)
             for (offset, occurrences) in counts.occurrences.enumerated() where occurrences > 0 {
                 matches[offset].append(.init(row: version, occurrences: occurrences, length: counts.length))
             }
