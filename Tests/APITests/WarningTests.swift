@@ -1,4 +1,5 @@
 import JSON
+import Synchronization
 import Testing
 
 @testable import TestSupport
@@ -6,7 +7,7 @@ import Testing
 /// The `warning` of a request that changes which text is current, or that has ignored fields.
 struct WarningTests {
     private static let port = "{'title':'Port','content':'22'}"
-    private let node: KeyedNode
+    private var node: KeyedNode
     private var old = ""
     private var current = ""
 
@@ -55,6 +56,19 @@ struct WarningTests {
     func `a new text in a corrected memory names the displaced correction, once`(route: String, body: String) async {
         #expect(await warning(route, body).contains("\(current) is outdated"))
         expectSame(await warning(route, body), "")
+    }
+
+    @Test mutating func `a retried store names the displaced correction again`() async {
+        node.headers = [("idempotency-key", "first")]
+        await send("POST memories", Self.port)
+        #expect(await warning("POST memories", Self.port).contains("\(current) is outdated"))
+    }
+
+    @Test func `a store that displaces nothing causes no read, so that it can share a commit`() async {
+        let before = node.service.readCount.load(ordering: .relaxed)
+        await send("POST memories", "{'title':'Host','content':'a'}")
+        await send("POST memories", "{'title':'Host','content':'b'}")
+        expectSame(node.service.readCount.load(ordering: .relaxed), before)
     }
 
     @Test func `a restored correction names the memory that it displaces`() async {

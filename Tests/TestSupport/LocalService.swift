@@ -31,6 +31,8 @@ final class LocalService: MemoryService {
     /// If set, the state of an entry whose rows are not readable yet.
     let publishedFleet = Mutex<FleetState?>(nil)
     let writeQueue = WriteQueue()
+    /// The number of reads that would commit a node's open transaction.
+    let readCount = Atomic(0)
     private let local: LocalStore
     private let identity: UInt64
     private let state = Mutex(State())
@@ -54,6 +56,7 @@ final class LocalService: MemoryService {
     func raise(to featureLevel: UInt16) throws { try local.raise(to: featureLevel) }
     func featureLevel() -> UInt16 { store.featureLevel() }
     func clusterIdentity() -> UInt64 { identity }
+    func lastLinkVersion() -> UInt64 { store.lastLinkVersion() }
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }
     func keyRing() -> KeyRing { store.keyRing() }
     func fleet() -> FleetState? { publishedFleet.withLock { $0 } ?? store.fleet() }
@@ -116,6 +119,7 @@ final class LocalService: MemoryService {
     func read<Result: Sendable>(
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
+        readCount.add(1, ordering: .relaxed)
         if let failure = state.withLock({ $0.readFailure }) { throw failure }
         return try await local.read(body)
     }
@@ -123,6 +127,7 @@ final class LocalService: MemoryService {
     func readIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result? {
+        readCount.add(1, ordering: .relaxed)
         if let failure = state.withLock({ $0.readFailure }) { throw failure }
         do throws(StoreError) {
             return try store.readIfIdle(body)

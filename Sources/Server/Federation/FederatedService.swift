@@ -53,6 +53,7 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     func clusterIdentity() -> UInt64 { base.clusterIdentity() }
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { base.observeChanges(observer) }
     func lastLeaseChange() -> UInt64? { base.lastLeaseChange() }
+    func lastLinkVersion() -> UInt64 { base.lastLinkVersion() }
     func keyRing() -> KeyRing { base.keyRing() }
     func fleet() -> FleetState? { base.fleet() }
     func sites() -> Sites { base.sites() }

@@ -175,6 +175,8 @@ public protocol MemoryService: Sendable {
     func observeChanges(_ observer: @escaping @Sendable () -> Void)
     /// Returns a log index at or after the last change to any lease, or nil if only a read can tell.
     func lastLeaseChange() -> UInt64?
+    /// Returns a version at or after that of the last entry that wrote a link.
+    func lastLinkVersion() -> UInt64
     /// Returns this node's view of the API keys, which is at least as recent as any row read earlier.
     func keyRing() -> KeyRing
     /// Returns what this shard knows about its fleet, which is at least as recent as any row read earlier. It is nil
@@ -243,6 +245,7 @@ extension MemoryService {
 
     public func isApplyHung() -> Bool { false }
     public func lastLeaseChange() -> UInt64? { nil }
+    public func lastLinkVersion() -> UInt64 { .max }
     public func clusterIdentity() -> UInt64 { 0 }
     public func fleet() -> FleetState? { nil }
     public func sites() -> Sites { Sites() }

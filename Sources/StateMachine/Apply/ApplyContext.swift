@@ -31,6 +31,8 @@ package final class ApplyContext {
     package internal(set) var agreedTime = AgreedTime()
     /// The log index of the last change to `leases`, or the applied index when this context was created.
     package internal(set) var lastLeaseChange: UInt64 = 0
+    /// The version of the last write to `links`, or the current version when this context was created.
+    package internal(set) var lastLinkVersion: UInt64 = 0
     package internal(set) var models = ModelState()
     package internal(set) var sites = Sites()
     package internal(set) var keys = KeyRing()
@@ -85,6 +87,7 @@ package final class ApplyContext {
         if meta.has(.accessKeys) { keys = try KeyRing(database, index: index) }
         models = try ModelState(database)
         versionOffset = try database.versionOffset()
+        lastLinkVersion = version
         sites = try Sites(database)
         savedFleet = try SavedFleet(database)
         subtreeRules = try SubtreeRules(database)

@@ -36,6 +36,7 @@ extension ApplyContext {
 
     private func run(_ sql: String, on table: Table, _ values: [Value]) throws(StoreError) {
         written.add(table: table)
+        if table.number == Table.links.number { lastLinkVersion = version }
         let statement = try database.statement(sql)
         defer { statement.reset() }
         try statement.bind(values)

@@ -20,6 +20,7 @@ public final class MemoryStore: @unchecked Sendable {
     /// The last index that is both published and committed to SQLite.
     let visibleIndex = ObservedValue<UInt64>(0)
     private let leaseChange: Atomic<UInt64>
+    private let linkVersion: Atomic<UInt64>
     private let evicted = Mutex(Evictions())
     private let models: Mutex<ModelState>
     private let nodeSites: Mutex<Sites>
@@ -69,6 +70,7 @@ public final class MemoryStore: @unchecked Sendable {
         self.peers = ObservedValue(writer.context.peerProgress)
         self.time = ObservedValue(writer.context.agreedTime)
         self.leaseChange = Atomic(writer.context.lastLeaseChange)
+        self.linkVersion = Atomic(writer.context.lastLinkVersion)
         self.models = Mutex(writer.context.models)
         nodeSites = Mutex(writer.context.sites)
         keys.advance(to: writer.context.keys)
@@ -186,6 +188,9 @@ public final class MemoryStore: @unchecked Sendable {
     /// A log index at or after the last change to any lease. Thread-safe.
     public func lastLeaseChange() -> UInt64 { leaseChange.load(ordering: .acquiring) }
 
+    /// A version at or after that of the last entry that wrote a link. Thread-safe.
+    public func lastLinkVersion() -> UInt64 { linkVersion.load(ordering: .acquiring) }
+
     /// What the size limits have removed, for metrics. Thread-safe.
     public func evictions() -> Evictions { evicted.withLock { $0 } }
 
@@ -256,6 +261,7 @@ public final class MemoryStore: @unchecked Sendable {
         peers.publish(context.peerProgress)
         time.publish(context.agreedTime)
         leaseChange.store(context.lastLeaseChange, ordering: .releasing)
+        linkVersion.store(context.lastLinkVersion, ordering: .releasing)
         let evictions = context.evictions
         evicted.withLock { $0 = evictions }
         if uncommitted.isEmpty { visibleIndex.publish(applied.index) }

@@ -147,6 +147,7 @@ final class ReplicatedMemoryService: MemoryService {
     }
 
     func lastLeaseChange() -> UInt64? { store.lastLeaseChange() }
+    func lastLinkVersion() -> UInt64 { store.lastLinkVersion() }
     func keyRing() -> KeyRing { store.keyRing() }
     func fleet() -> FleetState? { store.fleet() }
     func sites() -> Sites { store.sites() }

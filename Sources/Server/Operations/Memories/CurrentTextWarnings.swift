@@ -5,11 +5,8 @@ extension MemoryOperations {
         guard let warnings = caller.warnings, caller.permissions.contains(.read) else { return }
         var isBrief = false
         switch (envelope.command, committed.outcome) {
-        case (.governed, .stored(_, _, true)): return
-        case (.storeBatch, .storedBatch(let outcomes)):
-            guard outcomes.contains(where: { if case .stored(_, _, false) = $0 { true } else { false } }) else {
-                return
-            }
+        case (.governed, .stored) where !mayHaveDisplaced(committed.outcome): return
+        case (.storeBatch, .storedBatch(let outcomes)) where outcomes.contains(where: mayHaveDisplaced): break
         case (.governed, _): isBrief = true
         case (.archive, _), (.forget, _), (.consolidate, _), (.erase, _), (.restore, _), (.revert, _), (.decide, _):
             break
@@ -25,6 +22,13 @@ extension MemoryOperations {
         if let names = Self.subject(change?.displaced ?? []) {
             warnings.add("This text is now the current one, so \(names) outdated.")
         }
+    }
+
+    /// A store displaces another memory only by writing a link. No read may follow the other stores, because it would
+    /// commit the transaction that they share.
+    private func mayHaveDisplaced(_ outcome: Outcome) -> Bool {
+        guard case .stored(_, let version, let isNew) = outcome else { return false }
+        return !isNew && version <= service.lastLinkVersion()
     }
 
     private static func subject(_ ids: [String]) -> String? {
