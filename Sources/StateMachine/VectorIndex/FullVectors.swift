@@ -11,6 +11,9 @@ final class FullVectors: @unchecked Sendable {
     // Sendable: a slot's bytes and checksum are written before `stored` includes it, and again only if it is discarded.
 
     private static let blockBytes = 128 << 10
+    /// Readahead brings a file of up to this size back into the page cache within a few searches. A larger file may not
+    /// fit there, and each search would then read many times what it needs.
+    private static let readaheadBytesMax = 256 << 20
 
     /// The CRC32C of each stored vector. The index file has them, which ties it to the file of the vectors.
     let checksums: UnsafeMutablePointer<UInt32>
@@ -106,6 +109,8 @@ final class FullVectors: @unchecked Sendable {
 
     private func use(_ file: OpenFile, for slots: Range<Int>) throws(VectorIndexError) {
         try memory.map(file, bytes: bytes(of: slots))
+        let mapped = 0..<ReservedMemory.pageStart(bytes(of: slots).upperBound)
+        if mapped.count > Self.readaheadBytesMax { memory.advise(MADV_RANDOM, bytes: mapped) }
         mappedFile.withLock { $0 = file }
         stored.store(slots.upperBound, ordering: .releasing)
     }

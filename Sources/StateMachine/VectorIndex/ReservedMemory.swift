@@ -62,7 +62,6 @@ final class ReservedMemory: @unchecked Sendable {
         else {
             throw VectorIndexFile.failure("map \(file.path)")
         }
-        advise(MADV_RANDOM, bytes: start..<start + count)
     }
 
     /// Advice is optional, so failure is ignored.
@@ -81,6 +80,7 @@ final class ReservedMemory: @unchecked Sendable {
         try file.write(base, count: count, atBytes: 0)
         try file.sync()
         try map(file, bytes: 0..<count)
+        advise(MADV_RANDOM, bytes: 0..<count)
         pagedOut = (file, count)
     }
 
