@@ -43,6 +43,15 @@ import Testing
         #expect((0...550).allSatisfy { index.vector(slot: $0) == Self.vectors[$0] })
     }
 
+    @Test func `a reader returns the right vector when slots displace each other`() throws {
+        let vectors = TestVectors.clustered(5_000, dimension: 16, seed: 4)
+        let index = try VectorIndex(parameters: VectorIndexParameters(dimension: 16, slotsMax: vectors.count))
+        for (key, vector) in vectors.enumerated() { try index.append(key: Int64(key), vector: vector) }
+        let reader = VectorReader(index)
+        let slots = vectors.indices.flatMap { [$0, $0 / 2, $0 % 100] }
+        #expect(slots.first { reader.vector(slot: $0) != vectors[$0] } == nil)
+    }
+
     @Test func `vectors stay in memory if their file cannot be written`() throws {
         let expected = try results(of: index)
         #expect(throws: VectorIndexError.self) { try index.storeVectors(beside: path + "/missing") }

@@ -78,5 +78,5 @@ extension VectorIndex {
         return vector.isEmpty ? nil : vector
     }
 
-    private func recordDamage(_ error: VectorIndexError) { readFailure.withLock { $0 = $0 ?? error } }
+    func recordDamage(_ error: VectorIndexError) { readFailure.withLock { $0 = $0 ?? error } }
 }

@@ -33,15 +33,18 @@ struct CentroidCorrection: Codable {
     /// - Returns: nil if there are too few rows or their centroid is zero.
     init?(of nearest: ArraySlice<NearRow>, _ view: RecallView, isMultilingual: Bool) {
         self.init(
-            of: nearest.compactMap { view.vector($0.row) }, cosines: nearest.map(\.cosine),
+            of: nearest.lazy.compactMap { view.vector($0.row) }, cosines: nearest.map(\.cosine),
             isMultilingual: isMultilingual)
     }
 
     /// - Parameter cosines: the similarities of the nearest rows to the query, in descending order.
-    init?(of neighbours: [[Float]], cosines: [Float], isMultilingual: Bool) {
-        var sum = neighbours.first ?? []
-        for vector in neighbours.dropFirst() { sum.addElements(of: vector) }
-        let count = neighbours.count
+    init?(of neighbours: some Sequence<[Float]>, cosines: [Float], isMultilingual: Bool) {
+        var sum: [Float] = []
+        var count = 0
+        for vector in neighbours {
+            if count == 0 { sum = vector } else { sum.addElements(of: vector) }
+            count += 1
+        }
         guard count >= Self.neighboursMin else { return nil }
         medianCosine = Double(cosines[cosines.count / 2])
         let sumLength = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()

@@ -85,6 +85,12 @@ struct RecallView {
         return reader?.vector(slot: slot).map { Array($0.prefix(vectors.dimension)) }
     }
 
+    /// Starts to load the rows' first vectors into the processor's cache, so that the waits for them overlap.
+    func prefetchVectors(of rows: some Sequence<Int64>) {
+        guard let vectors, let reader else { return }
+        for slot in rows.compactMap({ vectors.slots.slot($0) }) { reader.prefetch(slot: slot) }
+    }
+
     /// A vector that cannot be read counts as absent, so call this before a result is used.
     func requireReadableVectors() throws(StoreError) {
         if let damage = vectors?.index.damage {

@@ -118,6 +118,7 @@ extension StoreReader {
             centroid: basis.map(\.centroid)
                 ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual))
         for hit in nearest ?? [] { scoring.add(hit.row, textRank: words.ranks[hit.row], cosine: hit.cosine) }
+        if query.vector != nil { view.prefetchVectors(of: words.ranks.keys) }
         for (row, rank) in words.ranks { scoring.add(row, textRank: rank) }
         for (row, candidate) in fromPeriod { scoring.add(row, textRank: candidate.parts.textRank) }
         let settled = snapshotRowCache
