@@ -91,6 +91,22 @@ struct MeshCheckerTests {
         #expect(run.result.validity == .invalid)
     }
 
+    @Test(arguments: ["cluster", "old-1"], all)
+    func `a rename hides only a legacy node's archiving, from the other legacy node`(home: String, store: String) {
+        for how in ["update", "rename"] {
+            var run = Run()
+            run.change(home, "store", "memory t1", to: "first")
+            run.change(home, how, "memory t1", to: "second")
+            run.change(home, "archive", "memory t1", to: "archived")
+            run.setEverywhere("memory t1", "archived")
+            run.stores[store]?["memory t1"] = "second"
+            let isAllowed = how == "rename" && home == "old-1" && store == "old-2"
+            #expect(run.result.validity == (isAllowed ? .valid : .invalid))
+            run.stores[store]?["memory t1"] = "first"
+            #expect(run.result.validity == .invalid)
+        }
+    }
+
     @Test func `a memory that a legacy node restored and archived may return in every store`() {
         var run = Run()
         run.change("old-1", "restore", "memory t1", to: "a = 1 [1]")

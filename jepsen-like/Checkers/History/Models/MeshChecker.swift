@@ -24,6 +24,8 @@ import JSON
 ///    in every store, and only with the text that was archived.
 /// 7. **v0.6.3 pushes an archiving without its time.** A push that timed out can arrive after the restore, and then
 ///    archives the memory again in that store.
+/// 8. **v0.6.3 cannot rename, so Mneme deletes its row and sends the new one.** An archiving that another v0.6.3 node
+///    pushes in between finds nothing, and the memory stays live in that store.
 ///
 /// Any other difference is a violation, as is a fact that its origin store lost or that no client created. A store is
 /// never required to reflect a change whose outcome is unknown to the client.
@@ -186,6 +188,7 @@ private struct MeshSubject {
         let mayArchiveLate = changes.contains { $0.how == "archive" && $0.outcome != .fail && !$0.isFullyReplicated }
         if isLegacy(home), isRepaired, mayArchiveLate { expected.append(Self.archived) }
         for store in stores.keys.sorted() where store != home {
+            if isLegacy(home), isLegacy(store), Self.mayHideArchiving(stores[store]?[fact], changes) { continue }
             if !allows(stores[store]?[fact], expected, at: store, kind: kind, isOpen: isOpen) {
                 report(store, expected)
             }
@@ -213,6 +216,12 @@ private struct MeshSubject {
         let wasRenamed = zip(changes, changes.dropFirst()).contains { $0.value == text && $1.how == "rename" }
         if missed.contains(where: { $0.how == "restore" }) { return true }
         return (wasRenamed || !missed.isEmpty) && changes.last?.how == "restore"
+    }
+
+    /// Whether a relayed rename may have delivered this text just after the memory's last archiving.
+    private static func mayHideArchiving(_ text: String?, _ changes: [MeshChange]) -> Bool {
+        let sinceRename = changes.filter { $0.outcome != .fail }.drop { $0.how != "rename" }
+        return sinceRename.last?.how == "archive" && sinceRename.contains { $0.value == text }
     }
 
     private static func isLive(_ value: String?) -> Bool { value != nil && value != archived }
