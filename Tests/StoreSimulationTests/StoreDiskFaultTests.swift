@@ -48,6 +48,26 @@ import Testing
         #expect(failures > 0 && reached >= failures)
     }
 
+    @Test func `the state that a restart finds after a missing directory sync survives a power cut`() throws {
+        let history = try StoreHistory.make(seed: 12, count: 18)
+        var installedCount = 0
+        for after in 0... {
+            let disk = MemoryDisk()
+            var script = StoreScript(history)
+            let first = try MemoryStoreHost(disk: disk, seed: 1).openStore()
+            disk.inject(DiskFault(.error(DiskFault.inputOutputError), on: .sync, after: after))
+            let outcome = Result { try script.install(on: first) }
+            if disk.faultCount > 0 { break }
+            disk.processKill()
+            let second = try MemoryStoreHost(disk: disk, seed: 2).openStore()
+            script.durable = try second.checkpoint().index.rawValue
+            if case .failure = outcome, script.durable > 0 { installedCount += 1 }
+            disk.powerLoss(.lost)
+            try script.verify(disk, seed: 3, isProcessOnly: false, "sync \(after) fails")
+        }
+        #expect(installedCount > 0)
+    }
+
     @Test func `a disk that fills up at any point rejects whole batches and loses nothing`() throws {
         let history = try StoreHistory.make(seed: 13, count: 18)
         var refusals = 0

@@ -21,6 +21,9 @@ struct StoreDirectory: Sendable {
         try files.makeDirectory(path)
         // Sync the parent. Otherwise a power loss could drop the new directory, including all synced files in it.
         try files.syncDirectory(StoreDirectory.parent(of: path))
+        // The previous process may have renamed `CURRENT` without a sync. A power loss would then undo the rename,
+        // after this process has removed the generation that it replaced.
+        try files.syncDirectory(path)
     }
 
     /// Returns the parent directory of `path`, or an empty string if that is the working directory.
