@@ -58,6 +58,8 @@ public final class VectorReader {
     }
 
     /// The result is valid until the next call.
+    ///
+    /// A method of the index would retain that shared object for each vector, and concurrent queries contend for it.
     private func load(_ slot: Int) -> UnsafeMutablePointer<Float>? {
         if let known = position(of: slot) { return ring + known * dimension }
         precondition(slot < index.slotCount, "slot \(slot) is out of range")
