@@ -25,7 +25,7 @@ import Testing
         return "at index \(entry.index): \(try CommandCodec.decode(entry.command))"
     }
 
-    @Test(arguments: [7, 12, 13, 14])
+    @Test(arguments: [7, 12, 13, 14, 15])
     func `the logs of a release replay to its outcomes and digests`(level: Int) throws {
         let logs = try logs(level: level)
         try #require(!logs.isEmpty)

@@ -42,7 +42,7 @@ from ._records import (
 from ._values import Erasure, Page
 from ._watch import AsyncWatch, Change, Watch
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "Append", "ApprovalPending", "AsyncClient", "AsyncRecords", "AsyncWatch", "Change", "Check", "Client", "Conflict",
