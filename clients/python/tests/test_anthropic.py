@@ -106,3 +106,14 @@ def test_a_replacement_without_a_new_text_deletes_the_passage(client, name):
     call(tool, "create", path="/memories/a", file_text="green tea")
     assert call(tool, "str_replace", path="/memories/a", old_str="green ") is not ToolError
     assert call(tool, "view", path="/memories/a").endswith("\ttea")
+
+
+@pytest.mark.parametrize("wrong", ["new_string", "new_text", "replacement", "file_text", "insert_text"])
+def test_a_misnamed_replacement_deletes_nothing(client, name, wrong):
+    tool, file = MemoryTool("ann", client, root=name), {"path": "/memories/a"}
+    call(tool, "create", file_text="Allergy: penicillin", **file)
+    with pytest.raises(ToolError, match=f"`new_str`, not in `{wrong}`"):
+        tool.call({"command": "str_replace", "old_str": "penicillin", wrong: "penicillin, latex", **file})
+    assert call(tool, "view", **file).endswith("Allergy: penicillin")
+    call(tool, "str_replace", old_str=" penicillin", **file)
+    assert call(tool, "view", **file).endswith("Allergy:")

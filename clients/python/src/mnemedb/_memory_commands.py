@@ -58,7 +58,11 @@ async def run_command(client: AsyncClient, space: Space, name: str, command: obj
 def _arguments(name: str, command: object) -> dict[str, Any]:
     """Returns the arguments of a command. The SDK passes on whatever the model wrote."""
     arguments = {argument: getattr(command, argument, None) for argument in _ARGUMENTS[name]}
-    if name == "str_replace" and "new_str" not in getattr(command, "model_fields_set", arguments):
+    given = {*getattr(command, "model_fields_set", arguments), *(getattr(command, "model_extra", None) or ())}
+    if name == "str_replace" and "new_str" not in given:
+        # Any other argument may be the replacement under a wrong name, and a deleted passage cannot be restored.
+        if unknown := sorted(given - {"command", *arguments}):
+            raise ToolError(f"Nothing was changed: the replacement must be in `new_str`, not in `{unknown[0]}`.")
         arguments["new_str"] = ""
     for argument, value in arguments.items():
         if type(value) not in (kinds := _ARGUMENTS[name][argument]):
