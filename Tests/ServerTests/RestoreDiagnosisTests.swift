@@ -23,7 +23,8 @@ struct RestoreDiagnosisTests {
             #expect(text.contains(fragment) && text.contains("copy"), "\(text)")
             #expect(!text.contains("peers") && !text.contains("join"), "\(text)")
         }
-        #expect(RestoreDiagnosis.text(LogError.diskFull(file: "f", neededBytes: 2, freeBytes: 1)) == nil)
+        #expect(
+            RestoreDiagnosis.text(LogError.diskFull(file: "f", neededBytes: 2, freeBytes: 1, reason: "full")) == nil)
     }
 
     @Test func `a full disk is recognized by the error's value, not by its message`() {
@@ -32,7 +33,8 @@ struct RestoreDiagnosisTests {
         var sync = StoreError(doing: "sync", message: "")
         sync.errorNumber = ENOSPC
         let full: [any Error] = [
-            disk, store, sync, LogError.disk(disk), LogError.diskFull(file: "f", neededBytes: 2, freeBytes: 1),
+            disk, store, sync, LogError.disk(disk),
+            LogError.diskFull(file: "f", neededBytes: 2, freeBytes: 1, reason: "full"),
             NodeRecoveryError.log(.disk(disk)), StateMachineError("", isDiskFull: true),
             StateMachineError("", underlyingError: store), POSIXError(.ENOSPC), CocoaError(.fileWriteOutOfSpace),
         ]

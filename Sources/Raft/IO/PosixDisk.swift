@@ -128,8 +128,18 @@ public final class PosixDisk: Disk {
             }
         var descriptor = openat(directory, name, flags | O_CLOEXEC, 0o640)
         while descriptor < 0, errno == EINTR { descriptor = openat(directory, name, flags | O_CLOEXEC, 0o640) }
-        guard descriptor >= 0 else { throw posixError(.open, path: file(name)) }
+        guard descriptor >= 0 else {
+            var error = posixError(.open, path: file(name))
+            if error.errorNumber == ENOSPC, isOutOfInodes { error.message += ": the volume has no free inodes" }
+            throw error
+        }
         return PosixFile(name: name, path: file(name), descriptor: descriptor)
+    }
+
+    /// A file system that allocates inodes on demand reports a total of zero.
+    private var isOutOfInodes: Bool {
+        var information = statvfs()
+        return fstatvfs(directory, &information) == 0 && information.f_files > 0 && information.f_favail == 0
     }
 
     public func exists(_ name: String) throws(DiskError) -> Bool {

@@ -2,8 +2,9 @@
 public enum LogError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A file system operation failed.
     case disk(DiskError)
-    /// There is no disk space for the next segment. `freeBytes` is nil if the file system did not report it.
-    case diskFull(file: String, neededBytes: UInt64, freeBytes: UInt64?)
+    /// There is no disk space for the next segment. `freeBytes` is nil if the file system did not report it, and
+    /// `reason` is its error message.
+    case diskFull(file: String, neededBytes: UInt64, freeBytes: UInt64?, reason: String)
     /// The directory holds no log although the node's state is not empty.
     case missing(path: String)
     /// The data on disk is inconsistent in a way that an interrupted write cannot explain. Nothing was changed.
@@ -26,9 +27,9 @@ public enum LogError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .disk(let error):
             return "\(error)"
-        case .diskFull(let file, let needed, let free):
+        case .diskFull(let file, let needed, let free, let reason):
             let available = free.map { "\($0) bytes are free" } ?? "the free space is unknown"
-            return "not enough disk space for log file \(file): \(needed) bytes are needed, \(available)"
+            return "not enough disk space for log file \(file): \(needed) bytes are needed, \(available) (\(reason))"
         case .missing(let path):
             return
                 """

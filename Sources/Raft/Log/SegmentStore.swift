@@ -6,11 +6,13 @@ import Synchronization
 /// It keeps one spare file, and a reserve that lets the log persist votes and truncations after another process has
 /// filled the disk. A file must never have a segment name before its header page is durable.
 ///
+/// A spare can wait for weeks, and cleanup scripts take it for a leftover. It is therefore checked when it is needed,
+/// and replaced if another program has removed or changed it.
+///
 /// `prepareSpare` may run on a different queue than the log, because its state is protected by a lock.
 final class SegmentStore: Sendable {
     struct Prepared: Sendable {
         var temporaryName: String
-        var file: any DiskFile
         var bytes: UInt64
     }
 
@@ -21,6 +23,9 @@ final class SegmentStore: Sendable {
         var isPreparing = false
         var nextNumber: UInt64 = 0
     }
+
+    /// How many files `create` tries, in case another program keeps interfering.
+    private static let attemptsMax = 10
 
     private let disk: any Disk
     private let segmentBytes: UInt64
@@ -84,6 +89,14 @@ final class SegmentStore: Sendable {
 
     /// Preallocates files until `count` are ready. Call it only on the log queue.
     func ensureReady(_ count: Int) throws(LogError) {
+        // The space of a damaged spare is missing, and only now can an append still wait for it.
+        for prepared in state.withLock({ $0.prepared }) {
+            if let file = try openIfIntact(prepared) {
+                file.close()
+            } else {
+                state.withLock { $0.prepared.removeAll { $0.temporaryName == prepared.temporaryName } }
+            }
+        }
         while readyCount < count {
             let prepared = try allocate(takeNumber(), bytes: segmentBytes)
             state.withLock { $0.prepared.append(prepared) }
@@ -109,8 +122,24 @@ final class SegmentStore: Sendable {
     }
 
     private func remove(_ prepared: Prepared) throws(LogError) {
-        prepared.file.close()
-        do throws(DiskError) { try disk.remove(prepared.temporaryName) } catch { throw .disk(error) }
+        do throws(DiskError) { try disk.remove(prepared.temporaryName) } catch {
+            guard error.isMissingFile else { throw .disk(error) }
+        }
+    }
+
+    /// Opens a preallocated file. If it is not as it was made, it is removed, and the result is nil.
+    private func openIfIntact(_ prepared: Prepared) throws(LogError) -> (any DiskFile)? {
+        do throws(DiskError) {
+            guard try disk.exists(prepared.temporaryName) else { return nil }
+            let file = try disk.open(prepared.temporaryName, mode: .createIfMissing)
+            let firstPage = try file.read(atBytes: 0, count: SegmentHeader.pageBytes)
+            if try file.sizeBytes() == prepared.bytes, firstPage.isZero(in: firstPage.indices) { return file }
+            file.close()
+        } catch {
+            throw diskFull(error, file: prepared.temporaryName, bytes: prepared.bytes)
+        }
+        try remove(prepared)
+        return nil
     }
 
     private func takeNumber() -> UInt64 {
@@ -144,7 +173,8 @@ final class SegmentStore: Sendable {
                 do throws(DiskError) { try disk.remove(name) } catch {}
                 throw error
             }
-            return Prepared(temporaryName: name, file: file, bytes: bytes)
+            file.close()
+            return Prepared(temporaryName: name, bytes: bytes)
         } catch {
             throw diskFull(error, file: name, bytes: bytes)
         }
@@ -156,26 +186,42 @@ final class SegmentStore: Sendable {
         var free: UInt64?
         // The message is useful without the figure.
         do throws(DiskError) { free = try disk.freeBytes() } catch { free = nil }
-        return .diskFull(file: "\(disk.path)/\(file)", neededBytes: bytes, freeBytes: free)
+        return .diskFull(file: "\(disk.path)/\(file)", neededBytes: bytes, freeBytes: free, reason: error.message)
     }
 
     /// Creates a segment with this header. The file and its name are durable on return.
     func create(_ header: SegmentHeader) throws(LogError) -> LogSegment {
-        let prepared = try take(bytes: header.segmentBytes)
-        do throws(DiskError) {
-            try prepared.file.write(header.encode(), atBytes: 0)
-            try prepared.file.sync()
-            try disk.rename(prepared.temporaryName, to: header.fileName)
-            // Skip the first segment, or no node could start with this failpoint enabled.
-            Failpoint.reach(.logSegmentMade, when: header.sequence > 1)
-            try disk.syncDirectory()
-            // Reopen the file under its final name, so that errors report the correct name.
-            prepared.file.close()
-            let file = try disk.open(header.fileName, mode: .existing)
-            return LogSegment(header: header, fileName: header.fileName, file: file)
-        } catch {
-            throw diskFull(error, file: header.fileName, bytes: header.segmentBytes)
+        for _ in 0..<Self.attemptsMax {
+            let prepared = try take(bytes: header.segmentBytes)
+            guard let file = try openIfIntact(prepared) else { continue }
+            defer { file.close() }
+            do throws(DiskError) {
+                if let segment = try install(file, as: header) { return segment }
+            } catch {
+                guard error.isMissingFile else {
+                    throw diskFull(error, file: header.fileName, bytes: header.segmentBytes)
+                }
+            }
         }
+        let message = "another program keeps removing or changing these files"
+        throw .disk(DiskError(.allocate, path: "\(disk.path)/segment-*.tmp", errorNumber: 0, message: message))
+    }
+
+    /// Turns a preallocated file into a segment. Returns nil if another program has shortened it meanwhile.
+    private func install(_ spare: any DiskFile, as header: SegmentHeader) throws(DiskError) -> LogSegment? {
+        try spare.write(header.encode(), atBytes: 0)
+        try spare.sync()
+        try disk.rename(spare.name, to: header.fileName)
+        guard try spare.sizeBytes() == header.segmentBytes else {
+            try disk.remove(header.fileName)
+            return nil
+        }
+        // Skip the first segment, or no node could start with this failpoint enabled.
+        Failpoint.reach(.logSegmentMade, when: header.sequence > 1)
+        try disk.syncDirectory()
+        // Reopen the file under its final name, so that errors report the correct name.
+        let file = try disk.open(header.fileName, mode: .existing)
+        return LogSegment(header: header, fileName: header.fileName, file: file)
     }
 }
 
@@ -189,4 +235,6 @@ struct LogSegment {
 extension DiskError {
     /// ENOSPC or EDQUOT.
     var isOutOfSpace: Bool { errorNumber == 28 || errorNumber == 122 }
+    /// ENOENT.
+    var isMissingFile: Bool { errorNumber == 2 }
 }

@@ -139,7 +139,8 @@ extension WriteAheadLog {
         // The message is useful without the figure.
         do throws(DiskError) { free = try disk.freeBytes() } catch { free = nil }
         return .diskFull(
-            file: "\(disk.path)/\(segment.fileName)", neededBytes: UInt64(options.segmentBytes), freeBytes: free)
+            file: "\(disk.path)/\(segment.fileName)", neededBytes: UInt64(options.segmentBytes), freeBytes: free,
+            reason: error.message)
     }
 
     /// Starts a new segment. Everything before it must already be durable, and a batch never spans two segments.

@@ -33,6 +33,8 @@ final class LogWriter: @unchecked Sendable {
     private var pending: [PersistRequest] = []
     private var isWaitingForDiskSpace = false
     private var spareUnderWay = false
+    /// Why the last allocation of a segment failed, or nil if it succeeded.
+    private var allocationFailure: LogError?
     private var storage: DiskSpaceMonitor
     /// Bytes of entries written since the last free space check.
     private var uncheckedBytes = 0
@@ -110,6 +112,7 @@ final class LogWriter: @unchecked Sendable {
         while count > 0 {
             let requests = count == pending.count ? pending : Array(pending[..<count])
             if let refusal = try wal.reserveSpace(for: requests) {
+                allocationFailure = refusal
                 if count == 1 { setWaiting("the log is waiting for disk space: \(refusal)") }
                 count /= 2
                 continue
@@ -173,7 +176,10 @@ final class LogWriter: @unchecked Sendable {
         gauges.problems.setNearLowMark(storage.isLow || free ?? .max < shortBytes)
         gauges.problems.set(.database, state.problem)
         let wanted = storage.isLow ? storage.resumeMarkBytes + wal.missingSpareBytes : storage.lowMarkBytes
-        let space = DiskSpace(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
+        var space = DiskSpace(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
+        if storage.isLow, free ?? .max >= wanted, case .diskFull(_, _, _, let reason) = allocationFailure {
+            space.refusal = reason
+        }
         gauges.update { $0.storage = space }
         if let isLow = change { report(.storageLow(isLow)) }
         // Allocate one spare even below the low watermark, so that other programs cannot take the space needed for
@@ -204,6 +210,7 @@ final class LogWriter: @unchecked Sendable {
 
     private func spareMade(_ problem: LogError?) {
         spareUnderWay = false
+        allocationFailure = problem
         guard !failed else { return }
         switch problem {
         case nil:

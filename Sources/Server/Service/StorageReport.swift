@@ -14,6 +14,8 @@ public struct StorageReport: Hashable, Sendable {
     /// The minimum free space. Below it, new writes are rejected.
     public var minimumFreeBytes: UInt64 = 0
     public var isLow = false
+    /// The file system's error message, if it refuses new files although enough bytes are free.
+    public var refusal: String?
     public var bytes: [Part: UInt64] = [:]
     public var budgetBytes: [Part: UInt64] = [:]
     /// Operator messages that describe current storage problems.

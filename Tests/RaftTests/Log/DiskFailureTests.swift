@@ -91,7 +91,7 @@ struct DiskFailureTests {
                 failure = error
             }
         }
-        guard case .diskFull(let file, 8192, let free?) = try #require(failure) else {
+        guard case .diskFull(let file, 8192, let free?, _) = try #require(failure) else {
             Issue.record("\(String(describing: failure))")
             return
         }

@@ -4,6 +4,9 @@ import Service
 /// The messages that tell a client why its request was not served.
 extension ReplicatedMemoryService {
     func diskFullReason() -> String {
+        if let space = node.gauges.current.storage, space.refusal != nil {
+            return "this node's disk \(space.problem): new writes are refused until that ends"
+        }
         let here = node.gauges.current.storage.map { " (this node's: \($0.summary))" } ?? ""
         return
             """
@@ -21,8 +24,7 @@ extension ReplicatedMemoryService {
         let late = "the read was not served within \(milliseconds) ms"
         let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
         if isBehind, let space = node.gauges.current.storage, space.isLow {
-            return
-                "\(late): this node cannot catch up while its disk is nearly full (\(space.summary)); try another node"
+            return "\(late): this node cannot catch up while its disk \(space.problem); try another node"
         }
         if status.commit < status.lastTermStart,
             let full = status.peers.first(where: { $0.storageIsLow && !$0.isLearner && $0.match < status.lastTermStart }

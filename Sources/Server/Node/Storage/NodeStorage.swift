@@ -105,6 +105,7 @@ struct NodeStorage: Sendable {
         report.freeBytes = space?.freeBytes
         report.minimumFreeBytes = max(space?.wantedBytes ?? 0, lowMarkBytes)
         report.isLow = space?.isLow ?? false
+        report.refusal = space?.refusal
         report.bytes = sizes
         // The oldest and the newest segment are only partly in use.
         report.budgetBytes[.log] = log.keepBytesMax + UInt64(clamping: checkpointBytes + 2 * log.segmentBytes)
@@ -114,7 +115,7 @@ struct NodeStorage: Sendable {
         report.budgetBytes[.snapshots] = growthLimit(.snapshots, marginBytes: store.snapshotMarginBytes)
         report.budgetBytes[.vectors] = growthLimit(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
         if let space, space.isLow {
-            report.problems = ["the disk is nearly full, so new writes are refused: \(space.summary)"]
+            report.problems = ["the disk \(space.problem), so new writes are refused"]
         }
         report.problems += gauges.problems.current.map(\.text)
         return report
