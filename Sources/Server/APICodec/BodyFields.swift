@@ -7,6 +7,11 @@ import Operations
 // Parsing failures (415, 413, 400, 422) are plain text and identify a field by its path.
 /// Parses the body of a JSON route.
 public enum JSONBody {
+    /// For a body above the ordinary size. The longest valid list has the labels of a record, and the most elements are
+    /// the numbers of a write's vectors. Beyond that, a body could take twenty times its size before it is refused.
+    private static let largeBodyLimits = JSONValue.ElementLimits(
+        perArray: RecordLimits.nameBytesMax, total: RecordLimits.writeBytesMax / 4 + (1 << 20))
+
     /// Checks the content type and size of the request body, and parses it.
     /// - Parameter hint: Advice to include in the error for an oversized body.
     public static func json(
@@ -17,10 +22,20 @@ public enum JSONBody {
         if request.bodyExceedsLimit || request.body.count > bytesMax {
             throw .bodyTooLarge(bytesMax: bytesMax, hint: hint)
         }
-        do throws(JSONError) {
-            return try JSONValue.parse(WrittenText.utf8(request.body), verbatim: verbatim)
+        let limits = request.body.count > APIRequest.bodyBytesMax ? largeBodyLimits : .none
+        do throws(JSONValue.LimitedParseError) {
+            return try JSONValue.parse(WrittenText.utf8(request.body), verbatim: verbatim, within: limits)
         } catch {
-            throw .syntax(error)
+            switch error {
+            case .syntax(let error): throw .syntax(error)
+            case .arrayTooLong(let key):
+                let name = key.map(Validation.shortened) ?? "the body"
+                let vectors = name.hasPrefix("vector") ? "; a vector has 1 to \(RecordLimits.dimensionMax) numbers" : ""
+                throw APIFailure(response: .text(400, "\(name) has more than \(limits.perArray) items\(vectors)"))
+            case .tooManyElements:
+                let message = "the body's lists have more than \(limits.total) items together; send fewer at once"
+                throw APIFailure(response: .text(413, message))
+            }
         }
     }
 

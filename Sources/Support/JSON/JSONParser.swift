@@ -52,6 +52,10 @@ struct JSONParser {
     let depthMax: Int
     var offset = 0
     var verbatim: JSONValue.Verbatim?
+    /// `total` is what remains of that limit.
+    var limits = JSONValue.ElementLimits.none
+    /// Set with the failure that ends a parse at one of `limits`.
+    private(set) var exceededLimit: JSONValue.LimitedParseError?
 
     init(buffer: UnsafeBufferPointer<UInt8>, depthMax: Int) {
         self.buffer = buffer
@@ -139,6 +143,11 @@ struct JSONParser {
             return .array(elements)
         }
         while true {
+            guard elements.count < limits.perArray, limits.total > 0 else {
+                exceededLimit = limits.total > 0 ? .arrayTooLong(key: nil) : .tooManyElements
+                throw Failure(kind: .trailingCharacters, offset: offset)
+            }
+            limits.total -= 1
             elements.append(try value(depth: depth + 1))
             let byte = try peek()
             offset += 1
@@ -164,8 +173,13 @@ struct JSONParser {
             guard colon == UInt8(ascii: ":") else { throw Failure(kind: .unexpectedByte(colon), offset: offset) }
             offset += 1
             let isVerbatim = depth == verbatim?.depth && key == verbatim?.key
-            let member = try isVerbatim ? .string(sourceText()) : value(depth: depth + 1)
-            members.append(JSONObject.Member(key: key, value: member))
+            do {
+                let member = try isVerbatim ? .string(sourceText()) : value(depth: depth + 1)
+                members.append(JSONObject.Member(key: key, value: member))
+            } catch {
+                if case .arrayTooLong(key: nil) = exceededLimit { exceededLimit = .arrayTooLong(key: key) }
+                throw error
+            }
             let byte = try peek()
             offset += 1
             if byte == UInt8(ascii: "}") { break }
