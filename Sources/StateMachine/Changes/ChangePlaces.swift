@@ -80,7 +80,7 @@ extension Database {
             change.otherPlace = try titleAndPlace(of: change.other ?? "")?.place
         case .queued, .voted, .decided:
             let scope = try row(
-                "SELECT \(QueryParts.ScopeColumns.pending.scope) FROM pending WHERE id = ?1 AND json_valid(payload)",
+                "SELECT \(QueryParts.ScopeColumns.pending.scope) FROM pending WHERE id = ?1 AND \(hasReadablePayload)",
                 [.text(change.id)]
             ) { $0.text(0) }
             change.place = change.other.map { Change.Place(namespace: $0, scope: scope ?? RowScope.names[0]) }

@@ -8,7 +8,7 @@ public enum ActionVariant: CommandBody {
 
     private static let (correctionKey, archivingKey) = ("supersedes", "archive_reason")
     package static let isInPayloadSQL =
-        "coalesce(json_extract(payload, '$.\(correctionKey)'), json_extract(payload, '$.\(archivingKey)')) NOT NULL"
+        "coalesce(member_text(payload, '$.\(correctionKey)'), member_text(payload, '$.\(archivingKey)')) NOT NULL"
 
     /// Reads the variant of a pending action, if it has one.
     public init?(payload: JSONObject) {

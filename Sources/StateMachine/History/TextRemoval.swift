@@ -8,13 +8,9 @@ import JSON
 extension PendingRow {
     /// Copies the title of a request to store from its payload to the indexed column `title`. An index on the expression
     /// is not possible, because SQLite 3.40 refuses JSON functions in a schema that is not trusted.
-    static let indexTitleSQL = """
-        UPDATE pending SET title = json_extract(payload, '$.title') WHERE memory_id IS NULL AND json_valid(payload)
-        """
+    static let indexTitleSQL = "UPDATE pending SET title = member_text(payload, '$.title') WHERE memory_id IS NULL"
     /// The same for its id and `stored_id`, from feature level 13 on. For a revert, that is the id of the removed memory.
-    static let indexIDSQL = """
-        UPDATE pending SET stored_id = json_extract(payload, '$.id') WHERE memory_id IS NULL AND json_valid(payload)
-        """
+    static let indexIDSQL = "UPDATE pending SET stored_id = member_text(payload, '$.id') WHERE memory_id IS NULL"
     /// Replaces a removed title or content. An empty text would not be valid in an export.
     package static let removedText = "(removed)"
 
@@ -59,9 +55,10 @@ extension ApplyContext {
     /// Call this after writing a request's payload, so that `removeCopies` finds the request.
     func indexTitle(ofRequest number: Int64) throws(StoreError) {
         guard meta.has(.history) else { return }
-        _ = try rows(PendingRow.indexTitleSQL + " AND number = ?1", [.integer(number)]) { _ in }
+        let condition = " AND \(database.hasReadablePayload) AND number = ?1"
+        _ = try rows(PendingRow.indexTitleSQL + condition, [.integer(number)]) { _ in }
         guard meta.has(.historyFixes) else { return }
-        _ = try rows(PendingRow.indexIDSQL + " AND number = ?1", [.integer(number)]) { _ in }
+        _ = try rows(PendingRow.indexIDSQL + condition, [.integer(number)]) { _ in }
     }
 
     /// Removes the aliases of a memory that is neither live nor archived, and its text from approval requests.
@@ -98,7 +95,7 @@ extension ApplyContext {
                 numbers += try rows(
                     """
                     SELECT number FROM pending WHERE namespace = ?1 AND title = ?2
-                    AND (NOT ?5 AND (?3 OR status <> 'pending') OR json_extract(payload, '$.id') = ?4)
+                    AND (NOT ?5 AND (?3 OR status <> 'pending') OR member_text(payload, '$.id') = ?4)
                     """,
                     [
                         .text(namespace), .text(spelling), .integer(takesUndecided ? 1 : 0), .text(id),
@@ -123,7 +120,7 @@ extension ApplyContext {
             SELECT number FROM pending WHERE namespace = ?1 AND title BETWEEN ?2 AND ?3 AND (
                 status = 'approved' AND decided_at = ?4
                 OR (?5 OR status <> 'pending') AND instr(command, CAST(?6 AS BLOB))
-                    AND json_extract(payload, '$.content') = ?6)
+                    AND member_text(payload, '$.content') = ?6)
             """,
             [
                 .text(namespace), .text(start), .text(isSuffixed ? start + "\u{10FFFF}" : start),
@@ -346,7 +343,8 @@ extension ApplyContext {
     /// The namespaces and titles that the history knows for a memory.
     private func titles(of id: String) throws(StoreError) -> [(String, String)] {
         var titles = try rows(
-            "SELECT DISTINCT namespace, title FROM changes WHERE id = ?1 AND title IS NOT NULL", [.text(id)]
+            "SELECT namespace, title FROM changes WHERE id = ?1 AND title IS NOT NULL GROUP BY +namespace, title "
+                + "ORDER BY min(number)", [.text(id)]
         ) { ($0.text(0), $0.text(1)) }
         for number in try changeNumbers(of: id, where: "(detail = '\(Change.renamed)' OR kind <> 1)") {
             if let before = try change(number)?.before { titles.append((before.namespace, before.title)) }

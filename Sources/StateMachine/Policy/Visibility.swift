@@ -64,9 +64,9 @@ extension QueryParts {
 
         package static let memories = ScopeColumns(scope: "memories.scope", namespace: "memories.namespace")
         package static let archive = ScopeColumns(
-            scope: "coalesce(json_extract(archive.metadata, '$.scope'), 'private')", namespace: "archive.namespace")
+            scope: "coalesce(member_text(archive.metadata, '$.scope'), 'private')", namespace: "archive.namespace")
         package static let pending = ScopeColumns(
-            scope: "coalesce(\(ofTarget("scope")), json_extract(pending.payload, '$.metadata.scope'), 'private')",
+            scope: "coalesce(\(ofTarget("scope")), member_text(pending.payload, '$.metadata.scope'), 'private')",
             namespace: "coalesce(\(ofTarget("namespace")), pending.namespace)", origin: "pending.namespace")
 
         private static func ofTarget(_ column: String) -> String {

@@ -67,7 +67,7 @@ package final class Database {
         try setCheckpointsOnClose(false)
         guard rowPredicate.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
             FilterFunction.register(handle) == SQLITE_OK, ownership.register(handle) == SQLITE_OK,
-            AccessCounts.register(handle) == SQLITE_OK
+            AccessCounts.register(handle) == SQLITE_OK, MemberTextFunction.register(handle) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")
         }
@@ -136,7 +136,8 @@ package final class Database {
     package func statement(_ sql: String) throws(StoreError) -> Statement {
         if let known = statements[sql] { return known }
         if statements.count >= Database.statementsMax { statements.removeAll() }
-        let adapted = has(.accessesAreSeparate) ? sql : withAbsentTablesEmpty(AccessCounts.withoutTable(sql))
+        var adapted = has(.accessesAreSeparate) ? sql : withAbsentTablesEmpty(AccessCounts.withoutTable(sql))
+        if !has(.portableJSON) { adapted = LegacyJSON.statement(adapted) }
         let made = try Statement(database: handle, sql: adapted)
         statements[sql] = made
         return made

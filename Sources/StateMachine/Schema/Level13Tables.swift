@@ -5,7 +5,7 @@ extension Table {
     static let level13Definitions: [String] = [
         historyLimitDefinition,
         "ALTER TABLE pending ADD COLUMN stored_id TEXT",
-        PendingRow.indexIDSQL,
+        LegacyJSON.update(PendingRow.indexIDSQL),
         "CREATE INDEX pending_stored ON pending (stored_id) WHERE stored_id IS NOT NULL",
         // Moves below this level carried only the history of a removed memory.
         """

@@ -34,7 +34,7 @@ extension Table {
         "CREATE INDEX changes_namespace ON changes (namespace)",
         "CREATE INDEX pending_memory ON pending (memory_id) WHERE memory_id IS NOT NULL",
         "ALTER TABLE pending ADD COLUMN title TEXT",
-        PendingRow.indexTitleSQL,
+        LegacyJSON.update(PendingRow.indexTitleSQL),
         "CREATE INDEX pending_title ON pending (namespace, title)",
         "CREATE INDEX pending_decided ON pending (decided_at) WHERE status <> 'pending'",
     ]

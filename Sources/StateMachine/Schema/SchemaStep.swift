@@ -18,6 +18,7 @@ package enum SchemaStep: Int64, CaseIterable {
     case historyFixes = 22
     case facts = 24
     case mergeFixes = 26
+    case portableJSON = 28
 
     /// The feature level, the tables that it adds, and the statements that create them.
     var definition: (level: UInt16, tables: [Table], statements: [String]) {
@@ -36,6 +37,7 @@ package enum SchemaStep: Int64, CaseIterable {
         case .historyFixes: (FeatureLevel.historyFixes, Table.ofLevel13, Table.level13Definitions)
         case .facts: (FeatureLevel.facts, [.accesses], [AccessCounts.definition])
         case .mergeFixes: (FeatureLevel.mergeFixes, [.deletedTexts], Table.deletedTextDefinitions)
+        case .portableJSON: (FeatureLevel.portableJSON, [], [])
         }
     }
 }

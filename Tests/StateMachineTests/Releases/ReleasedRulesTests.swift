@@ -1,6 +1,7 @@
 import Foundation
-import Store
 import Testing
+
+@testable import Store
 
 /// This build must apply a log exactly as the release that wrote it did, or a node would diverge during an upgrade.
 ///
@@ -35,6 +36,21 @@ import Testing
             let equalCount = zip(digests, log.digests).prefix { $0 == $1 }.count
             let place = try describe(log.commands.dropFirst(equalCount).first)
             Issue.record("log \(number) differs \(place)")
+        }
+    }
+
+    /// SQLite promises no order without `ORDER BY`, and each version plans queries in its own way.
+    @Test func `apply does not depend on the order in which SQLite returns unordered rows`() throws {
+        for (number, log) in try logs(level: 15).enumerated() {
+            let test = try TestStore()
+            try #require(test.store.writer).database.execute("PRAGMA reverse_unordered_selects = ON")
+            let plain = try TestStore()
+            for command in log.commands {
+                for store in [test.store, plain.store] { _ = try store.apply([command], mayStayOpen: true) }
+                guard test.store.applied().digest != plain.store.applied().digest else { continue }
+                Issue.record("log \(number) differs \(try describe(command))")
+                break
+            }
         }
     }
 }

@@ -139,15 +139,18 @@ extension ApplyContext {
     private func taggedStandard(_ command: StandardCommand) throws(StoreError) -> Memory? {
         // Flush this batch's pending text to the index first, so that the matches do not depend on batch boundaries.
         try flushTextIndex()
-        return try row(
+        let isLegacy = !meta.has(.portableJSON)
+        let candidates = try rows(
             """
-            SELECT \(MemoryRow.columns) FROM memories
+            SELECT id, tags FROM memories
             WHERE row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?4)
             AND namespace = ?1 AND (expires_at IS NULL OR expires_at > ?2)
-            AND EXISTS (SELECT 1 FROM json_each(memories.tags) WHERE json_each.value = ?3)
-            ORDER BY priority DESC, updated_at DESC, id LIMIT 1
+            AND \(isLegacy ? LegacyJSON.hasTag : "instr(tags, ?3)") ORDER BY priority DESC, updated_at DESC, id
             """, [.text(command.namespace), .text(command.at), .text(StandardRow.tag), .text(StandardRow.tagWords)]
-        ) { MemoryRow($0).memory }
+        ) { (id: $0.text(0), tags: TagsText.decode($0.text(1))) }
+        let first = candidates.first { isLegacy || $0.tags.contains { $0.hasSameBytes(as: StandardRow.tag) } }
+        guard let first else { return nil }
+        return try memory(id: first.id)?.memory
     }
 
     private func placeholder(_ command: StandardCommand) -> StoreCommand {

@@ -16,8 +16,8 @@ extension QueryParts {
         }
         let present = (scope: ofMemory(\.scope), namespace: ofMemory(\.namespace))
         let requested = (
-            scope: "json_extract(pending.payload, '$.metadata.scope')",
-            namespace: "json_extract(pending.payload, '$.namespace')"
+            scope: "member_text(pending.payload, '$.metadata.scope')",
+            namespace: "member_text(pending.payload, '$.namespace')"
         )
         let caller = VisibilityScope(viewingNamespace: visibility.viewingNamespace, namespaces: visibility.namespaces)
         for (place, fallback) in [(present, requested), (requested, present)] {
