@@ -65,7 +65,8 @@ FNR == 1 {
     lines = 0; depth = 0; inText = 0; excused = 0; functions = 0; unproven = 0; hashesExcused = 0; pending = 0; previous = ""; inHead = 1
     isTest = file ~ /^Tests\//
     isCore = file ~ /^Sources\/(Raft\/Core|Support\/Randomness)\//
-    isApply = file ~ /^Sources\/StateMachine\// && file !~ /^Sources\/StateMachine\/Store\//
+    isStore = file ~ /^Sources\/StateMachine\/Store\//
+    isApply = file ~ /^Sources\/(StateMachine|Support\/TextFormats)\// && !isStore
     functionLimit = isTest ? 80 : 60
     headSeen = 0
 }
@@ -119,6 +120,20 @@ FNR == 1 {
         report("impure", FNR, "randomness comes from an injected generator here")
     if ((isCore || isApply) && code ~ /(^|[^A-Za-z])(Thread[ .(]|Task[ .(<]|Dispatch[A-Z]|pthread_create|async[ (]|await )/)
         report("impure", FNR, "this code runs on its caller's thread")
+
+    if (isApply && code ~ /(^|[^A-Za-z])(hashValue|ProcessInfo|getpid\(|getenv\()/)
+        report("impure", FNR, "this differs between processes")
+    if (isApply && code ~ /DiskLimits\./ && file !~ /\/SQLite\/Database\.swift$/)
+        report("impure", FNR, "only the message of an I/O error may depend on the disk")
+    # SQL stands in strings, so these rules read the line without its comment.
+    sql = raw
+    sub(/^[ \t]*\/\/.*/, "", sql)
+    if (isApply && sql != code && tolower(sql) ~ /(^|[^a-z_.])(random|randomblob|datetime|julianday|strftime|unixepoch|sqlite_version)\(|'now'|current_(time|date)/)
+        report("impure", FNR, "SQL must not read a clock, a random number or SQLite's version here")
+    if (isApply && sql != code && file !~ /\/LegacyJSON\.swift$/ && tolower(sql) ~ /(^|[^a-z_.])(jsonb?(_[a-z_]+)?|printf|format|quote)\([a-z?'*]|->>|as real\)/)
+        report("sqlite-version", FNR, "SQLite's versions read JSON and print fractions differently; use member_text")
+    if (isStore && sql ~ /(INSERT( OR [A-Z]+)? INTO|REPLACE INTO|DELETE FROM|UPDATE [^ ]+ SET|(DROP|ALTER) TABLE) / && file !~ /\/(CleanCopy|MemoryStore\+(Compaction|Verification))\.swift$/)
+        report("store-write", FNR, "only apply writes replicated rows, because the digest must cover them")
 
     if (match(code, /(^|[ \t])import [A-Za-z0-9_]+$/)) checkImport(substr(code, match(code, /[A-Za-z0-9_]+$/)))
     if (file ~ /^Sources\/(Server\/(API|APICodec|MCP)|CLI\/MCPRelay)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)
