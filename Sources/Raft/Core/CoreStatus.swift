@@ -68,6 +68,10 @@ public struct CoreStatus: Hashable, Sendable {
     /// The members that do not respond to the leader. Nil without a leader, or if it does not report them. `RaftNode`
     /// sets it.
     public var silentMembers: [NodeID]?
+    /// The voters that respond to the leader, but cannot connect to each other. `RaftNode` sets it.
+    public var disconnectedPairs: [NodePair] = []
+    /// The applied index of the slowest working voter, or nil if all of them keep up. `RaftNode` sets it.
+    public var laggingIndex: LogIndex?
 }
 
 extension RaftCore {

@@ -139,6 +139,10 @@ public struct Heartbeat: Hashable, Sendable {
     public var silentMembers: [NodeID]?
     /// The members that respond but are not working. The core ignores it.
     public var stalledMembers: [StalledMember] = []
+    /// The voters that respond to the leader, but cannot connect to each other. The core ignores it.
+    public var disconnectedPairs: [NodePair] = []
+    /// The applied index of the slowest working voter, or nil if all of them keep up. The core ignores it.
+    public var laggingIndex: LogIndex?
     public init(
         commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateChecksum = .none,
         majorityDigestIndex: LogIndex = .zero
@@ -171,6 +175,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     /// ignores it.
     public var state: StateChecksum
     public var work: WorkReport
+    /// The nodes with which the sender cannot exchange messages. The core ignores it.
+    public var disconnectedPeers: [NodeID] = []
     public init(
         round: UInt64, featureLevelMax: UInt16 = 0, matched: LogIndex = .zero, isRejectingEntries: Bool = false,
         storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0, state: StateChecksum = .none,

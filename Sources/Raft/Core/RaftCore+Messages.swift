@@ -122,8 +122,10 @@ extension RaftCore {
     }
 
     /// Returns true if a committed configuration removed `node`. Such a removal is final, because ids are never reused.
+    /// The initial configuration comes from one node's flags, and removes no one.
     private func wasRemoved(_ node: NodeID) -> Bool {
-        !configuration.isMember(node) && history.committed.configuration.wasRemoved(node)
+        guard history.committed.index > .zero else { return false }
+        return !configuration.isMember(node) && history.committed.configuration.wasRemoved(node)
     }
 
     /// Allows two kinds of messages from removed nodes: those of a removed leader until it transfers leadership, and a

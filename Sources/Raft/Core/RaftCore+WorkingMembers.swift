@@ -162,6 +162,18 @@ extension RaftCore {
         peers.indices.filter { peers[$0].departure == nil && isSilent(peerAt: $0) }.map { peers[$0].peer }
     }
 
+    /// Leader only: the working voters whose entries wait half an election timeout or longer to be stored and applied.
+    /// They can include the leader.
+    public var laggingVoters: [NodeID] {
+        let delayTicksMin = options.electionTimeoutTicks / 2
+        var lagging = ownStall == nil && work.backlog.recentTicks >= delayTicksMin ? [nodeID] : []
+        for peerIndex in peers.indices where !peers[peerIndex].isLearner && !peers[peerIndex].storageIsLow {
+            let delayTicks = peers[peerIndex].storing.lagTicks + Int(peers[peerIndex].work.applyTicks)
+            if delayTicks >= delayTicksMin, isWorking(peerAt: peerIndex) { lagging.append(peers[peerIndex].peer) }
+        }
+        return lagging
+    }
+
     /// Leader only: the members that respond but are not working, which can include the leader.
     public var stalledMembers: [StalledMember] {
         var stalled = ownStall.map { [StalledMember(id: nodeID, cause: $0)] } ?? []

@@ -32,4 +32,12 @@ public protocol Transport: AnyObject, Sendable {
     func send(_ message: RaftMessage)
     /// Sends the messages buffered since the last flush. The node calls it after each batch of events that it handles.
     func flush()
+    /// The peers with which this node cannot exchange messages, apart from brief interruptions. Read it only on the
+    /// core queue.
+    var disconnectedPeers: [NodeID] { get }
+}
+
+extension Transport {
+    /// A transport without connections knows of no broken ones.
+    public var disconnectedPeers: [NodeID] { [] }
 }

@@ -65,6 +65,25 @@ public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
+extension LogIdentity {
+    /// Returns whether the directory's node has never voted or held an entry. No other node relies on such a node, so it
+    /// may take another identity. A directory that has lost its segments does not count.
+    public static func isReplaceable(disk: any Disk) throws(DiskError) -> Bool {
+        let names = try disk.list()
+        if names.contains(MetaFile.name), !names.contains(where: SegmentHeader.isSegmentName) { return false }
+        return try RunCounter.isUnused(disk)
+    }
+
+    /// Removes the log of a directory that `isReplaceable`, so that the next one gets a new identity. After a crash in
+    /// between, the directory is like one whose creation was interrupted.
+    public static func remove(disk: any Disk) throws(DiskError) {
+        for name in try [MetaFile.name] + disk.list().filter(SegmentHeader.isSegmentName) where try disk.exists(name) {
+            try disk.remove(name)
+            try disk.syncDirectory()
+        }
+    }
+}
+
 func hexadecimal(_ bytes: [UInt8]) -> String {
     let digits = Array("0123456789abcdef")
     return String(bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] })

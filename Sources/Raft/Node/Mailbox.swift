@@ -5,6 +5,7 @@ enum NodeEvent: Sendable {
     case input(Input)
     case messages([RaftMessage])
     case snapshot(SnapshotEvent)
+    case conditional(ConditionalProposal)
 
     var isTick: Bool {
         switch self {

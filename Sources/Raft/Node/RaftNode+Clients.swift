@@ -4,21 +4,37 @@ extension RaftNode {
     public func propose(
         _ command: [UInt8], timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ProposalResult) -> Void
     ) {
-        guard command.count <= options.commandBytesMax else { return complete(.refused(.tooLarge)) }
-        let payload = EntryCompression.compress(command, usesDictionary: featureLevel >= EntryDictionary.featureLevel)
-        let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
-        propose(.command, payload, deadlineNanoseconds: deadline, complete)
+        guard let proposal = register(command, timeoutNanoseconds: timeoutNanoseconds, complete) else { return }
+        gather { $0.proposals.append(proposal) }
     }
 
     func propose(
         _ kind: ProposalKind, _ payload: [UInt8], deadlineNanoseconds: UInt64,
         _ complete: @escaping @Sendable (ProposalResult) -> Void
     ) {
-        guard
-            let id = waiters.addProposal(
-                costBytes: payload.count, deadlineNanoseconds: deadlineNanoseconds, complete)
-        else { return }
-        gather { $0.proposals.append(Proposal(id: id, kind: kind, payload: payload)) }
+        guard let proposal = register(kind, payload, deadlineNanoseconds: deadlineNanoseconds, complete) else { return }
+        gather { $0.proposals.append(proposal) }
+    }
+
+    /// Compresses a command and adds its waiter. Returns nil after completing it with a refusal.
+    func register(
+        _ command: [UInt8], timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ProposalResult) -> Void
+    ) -> Proposal? {
+        guard command.count <= options.commandBytesMax else {
+            complete(.refused(.tooLarge))
+            return nil
+        }
+        let payload = EntryCompression.compress(command, usesDictionary: featureLevel >= EntryDictionary.featureLevel)
+        let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
+        return register(.command, payload, deadlineNanoseconds: deadline, complete)
+    }
+
+    private func register(
+        _ kind: ProposalKind, _ payload: [UInt8], deadlineNanoseconds: UInt64,
+        _ complete: @escaping @Sendable (ProposalResult) -> Void
+    ) -> Proposal? {
+        waiters.addProposal(costBytes: payload.count, deadlineNanoseconds: deadlineNanoseconds, complete)
+            .map { Proposal(id: $0, kind: kind, payload: payload) }
     }
 
     /// Completes when the local state machine holds everything acknowledged anywhere before this call (thesis §6.4).
@@ -53,9 +69,13 @@ extension RaftNode {
         if status.role == .leader {
             status.silentMembers = core.silentMembers
             status.stalledMembers = core.stalledMembers
+            status.disconnectedPairs = disconnectedPairs
+            status.laggingIndex = laggingIndex
         } else if status.leader != nil, let (term, heartbeat) = lastHeartbeat, term == status.term {
             status.silentMembers = heartbeat.silentMembers
             status.stalledMembers = heartbeat.stalledMembers
+            status.disconnectedPairs = heartbeat.disconnectedPairs
+            status.laggingIndex = heartbeat.laggingIndex
         }
         return status
     }
@@ -80,6 +100,7 @@ extension RaftNode {
         let published = PublishedStatus(core: status, contactNanoseconds: contactNanoseconds)
         let old = statusCell.withLock { exchange(&$0, with: published).core }
         reportChanges(from: old, to: status)
+        releaseVoterWaiters(by: status)
         if (old.role, old.term, old.leader, old.configurationIndex) != (
             status.role, status.term, status.leader, status.configurationIndex
         ) {

@@ -5,7 +5,7 @@
 /// Terms alone do not reveal every divergence: a disk can corrupt a row, and nodes that were all restored from older
 /// copies reuse terms for different entries. Digests are compared only at the same index, and any difference counts.
 extension RaftNode {
-    /// Adds this node's digest to a heartbeat or to its reply, and the members that are not working to a heartbeat.
+    /// Adds this node's digest to a heartbeat or to its reply, and what it knows about the other members.
     func addingStateChecksum(_ message: RaftMessage) -> RaftMessage {
         var message = message
         switch message.body {
@@ -13,6 +13,8 @@ extension RaftNode {
             heartbeat.state = appliedChecksum
             heartbeat.silentMembers = core.silentMembers
             heartbeat.stalledMembers = core.stalledMembers
+            heartbeat.disconnectedPairs = disconnectedPairs
+            heartbeat.laggingIndex = laggingIndex
             if comparison.enter(message.term) {
                 heartbeat.majorityDigestIndex = comparison.majorityDigestIndex(
                     leader: nodeID, applied: heartbeat.state.index, in: core.configuration)
@@ -20,6 +22,7 @@ extension RaftNode {
             message.body = .heartbeat(heartbeat)
         case .heartbeatReply(var reply):
             reply.state = comparison.reported
+            reply.disconnectedPeers = transport.disconnectedPeers
             message.body = .heartbeatReply(reply)
         default:
             break

@@ -3,7 +3,10 @@ extension RaftNode {
     func reportChanges(from old: CoreStatus, to new: CoreStatus) {
         if new.configuration.members.count > 1 { reportLeadership(from: old, to: new) }
         if old.stall != new.stall { reportOwnStall(new.stall) }
-        guard new.role == .leader, old.stalledMembers != new.stalledMembers else { return }
+        guard new.role == .leader else { return }
+        for pair in new.disconnectedPairs where !old.disconnectedPairs.contains(pair) {
+            gauges.problems.log("nodes \(pair.lower.rawValue) and \(pair.higher.rawValue) cannot connect", true)
+        }
         for member in new.stalledMembers where member.id != nodeID && !old.stalledMembers.contains(member) {
             gauges.problems.log("node \(member.id.rawValue) \(member.cause.symptom)", true)
         }

@@ -43,6 +43,7 @@ public final class RaftNode: @unchecked Sendable {
     let mailbox = Mailbox()
     let committedLevel = Atomic<UInt16>(0)
     let statusCell: Mutex<PublishedStatus>
+    let voterWaiters = Mutex<[VoterWaiter]>([])
     public let gauges: NodeGauges
     let observers: Observers
     let fail: @Sendable (String) -> Void
@@ -59,6 +60,8 @@ public final class RaftNode: @unchecked Sendable {
     var comparison = StateComparison()
     /// The leader's last heartbeat, for the members that it reports as not working.
     private(set) var lastHeartbeat: (term: Term, body: Heartbeat)?
+    /// On the leader, each follower's last heartbeat reply.
+    private(set) var lastReplies: [NodeID: HeartbeatReply] = [:]
     var nextReclaimNanoseconds: UInt64 = 0
     private var nextHousekeepingNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
@@ -264,6 +267,8 @@ public final class RaftNode: @unchecked Sendable {
         case .snapshot(let event):
             handle(event)
             compactionFloor.hold(sender.heldIndex)
+        case .conditional(let proposal):
+            append(proposal)
         }
     }
 
@@ -289,6 +294,7 @@ public final class RaftNode: @unchecked Sendable {
             }
             compare(heartbeat, of: message)
         case .heartbeatReply(let reply):
+            if message.term == core.currentTerm, core.acceptsSender(of: message) { lastReplies[message.from] = reply }
             compare(reply, of: message)
         case .append:
             claimedLeader = (message.from, message.term)
@@ -313,7 +319,7 @@ public final class RaftNode: @unchecked Sendable {
         stepCore()
     }
 
-    private func stepCore() {
+    func stepCore() {
         guard !inputs.isEmpty else { return }
         core.step(inputs, into: &effects)
         inputs.removeAll(keepingCapacity: true)
@@ -351,6 +357,7 @@ public final class RaftNode: @unchecked Sendable {
                 perform(sender.abandonAll(nowNanoseconds: clock.monotonicNanoseconds()))
             }
             compactionFloor.hold(sender.heldIndex)
+            lastReplies = [:]
             lastRole = role
             lastTerm = term
             lastLeader = leader

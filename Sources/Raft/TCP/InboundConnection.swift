@@ -91,6 +91,12 @@ final class InboundConnection: ChannelInboundHandler {
                     core.mergeKnownRuns(runs)
                     return
                 }
+                if body.first == ControlFrame.pingType {
+                    _ = try ControlFrame.decode(body)
+                    batchBytes -= Frame.headerBytes + body.count
+                    core.links[peer]?.liveness.recordReceipt()
+                    return
+                }
                 guard let message = try assembler.message(endingWith: body) else { return }
                 guard message.from == peer else {
                     throw .invalidValue(field: "from", value: message.from.rawValue)
@@ -158,9 +164,12 @@ final class InboundConnection: ChannelInboundHandler {
         }
         if let reason = core.admit(hello, on: context.channel, isEncrypted: tls != nil) {
             let proof = version >= Hello.claimsVersion ? core.admission.proof(to: hello.from) : nil
-            refuse(
-                reason, proof: proof, context: context,
-                because: "\(hello.from) tried to connect to \(hello.to): \(reason.text)")
+            var detail = "\(hello.from) tried to connect to \(hello.to): \(reason.text)"
+            if reason == .otherMembers {
+                let own = HandshakeRefusal.text(core.admission.initialMembers)
+                detail += ": \(HandshakeRefusal.text(hello.initialMembers)) there, and \(own) here"
+            }
+            refuse(reason, proof: proof, context: context, because: detail)
             return
         }
         phase = .open(hello.from)
@@ -180,7 +189,8 @@ final class InboundConnection: ChannelInboundHandler {
         phase = .closing
         core.logConnectionProblem("refused a connection", of: context.channel, reason: detail)
         let version = core.options.protocolVersions.upperBound
-        let refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
+        var refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
+        refusal.initialMembers = core.admission.initialMembers
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { _ in context.close(promise: nil) }
         write(.refusal(refusal, proof: proof), context: context, promise: promise)

@@ -24,12 +24,9 @@ final class PeerLink {
 
     let peer: NodeID
     var statistics: PeerStatistics
+    var liveness = LinkLiveness()
     private let core: TransportCore
-    /// The peer's address according to the cluster configuration.
-    private var known: PeerAddress
-    /// The address that the peer advertises, if it differs. While the peer is unreachable, the two are tried
-    /// alternately: it may have moved, or may advertise a name that only its own machine resolves.
-    private var advertised: PeerAddress?
+    private var addresses: DialAddresses
     private var phase = Phase.idle
     /// Increases with every dial and close, so that callbacks for an earlier connection are ignored.
     private var generation: UInt64 = 0
@@ -50,11 +47,11 @@ final class PeerLink {
     /// Bytes passed to the channel but not yet written to the kernel.
     private var writingBytes = 0
 
-    init(peer: NodeID, address: PeerAddress, core: TransportCore) {
+    init(peer: NodeID, addresses: DialAddresses, core: TransportCore) {
         self.peer = peer
         self.core = core
-        known = address
-        statistics = PeerStatistics(node: peer, address: address)
+        self.addresses = addresses
+        statistics = PeerStatistics(node: peer, address: addresses.first)
     }
 
     var currentStatistics: PeerStatistics {
@@ -108,6 +105,12 @@ final class PeerLink {
         }
     }
 
+    /// Sends a ping, unless a write is in progress, which serves as well.
+    func ping() {
+        guard case .ready(let channel) = phase, statistics.supportsPings, writingBytes == 0 else { return }
+        channel.writeAndFlush(ControlFrame.ping.frame(allocator: channel.allocator), promise: nil)
+    }
+
     // MARK: Connecting
 
     func dial(offersTLS: Bool = true) {
@@ -138,20 +141,15 @@ final class PeerLink {
             }
     }
 
-    /// Records the address that the peer advertised when it connected. nil means to use the configured address.
-    func setAdvertised(to address: PeerAddress?) {
-        guard address != advertised else { return }
-        advertised = address
+    /// Takes the peer's current addresses. Returns false if it has moved, so that the link must be replaced.
+    func adopt(_ new: DialAddresses) -> Bool {
+        let usesFirst = new.first == statistics.address && statistics.isConnected
+        guard new.first == addresses.first || usesFirst else { return false }
         // Leave an established connection alone. If its machine is gone, it times out within seconds.
-        if case .waiting = phase { statistics.address = address ?? known }
-    }
-
-    /// Adopts `address` as the configured address if this link already uses it. Returns false if the link must be
-    /// replaced.
-    func adopt(address: PeerAddress) -> Bool {
-        guard address == known || (address == statistics.address && statistics.isConnected) else { return false }
-        known = address
-        if advertised == address { advertised = nil }
+        if case .waiting = phase, new.advertised != addresses.advertised {
+            statistics.address = new.advertised ?? new.first
+        }
+        addresses = new
         return true
     }
 
@@ -236,7 +234,7 @@ final class PeerLink {
             throw .notAHandshake
         }
         switch control {
-        case .hello, .present:
+        case .hello, .present, .ping:
             throw .notAHandshake
         case .refusal(let refusal, let proof):
             refused(refusal, proof: proof)
@@ -275,6 +273,9 @@ final class PeerLink {
             statistics.isConnected = true
             statistics.dialProblem = nil
             core.logger.info("connected to peer", metadata: metadata)
+            if let named = addresses.named, named != statistics.address {
+                core.logger.warning("connected to peer, but not at its --peer address \(named)", metadata: metadata)
+            }
             core.firstDialFinished(peer)
             core.report(.connected(peer))
             closeIfPeerUsesTLS()
@@ -284,6 +285,7 @@ final class PeerLink {
     private func refused(_ refusal: HandshakeRefusal, proof: RefusalProof?) {
         self.refusal = refusal
         problem = "refused: \(refusal)"
+        if refusal.reason == .otherMembers { problem = "refused: \(core.admission.disagreement(with: refusal))" }
         if core.admission.isDismissed(by: refusal, proof: proof) {
             core.report(.dismissed(refusal))
         } else if refusal.reason.isFinal {
@@ -349,17 +351,14 @@ final class PeerLink {
     private func connectionFailed() {
         statistics.failedDials += 1
         statistics.dialProblem = problem
+        statistics.failedAddress = statistics.address
         statistics.isUnreachable = isUnanswered
         // Warn only about the first of consecutive failures and about each new refusal.
         let isNewRefusal = refusal != nil && refusal != loggedRefusal
         loggedRefusal = refusal
         let level: Logger.Level = failuresInARow == 0 || isNewRefusal ? .warning : .debug
         core.logger.log(level: level, "cannot connect to peer; trying again", metadata: metadata)
-        if let advertised, statistics.address != advertised {
-            statistics.address = advertised
-        } else {
-            statistics.address = known
-        }
+        statistics.address = addresses.address(after: statistics.address)
         waitAndDial()
         core.firstDialFinished(peer)
         if let refusal { core.report(.refused(peer, refusal)) }

@@ -13,6 +13,8 @@ public struct PeerStatistics: Hashable, Sendable {
     public var isPlain = false
     /// Why the latest dial failed; nil once one has succeeded.
     public var dialProblem: String?
+    /// The address of the latest failed dial. `address` may already be the next one to try.
+    public var failedAddress: PeerAddress?
     /// Whether `dialProblem` is that nothing responded, as opposed to a failed handshake.
     public var isUnreachable = false
     /// The protocol version of the outbound connection, or nil before the first one.
@@ -38,6 +40,8 @@ public struct PeerStatistics: Hashable, Sendable {
         self.node = node
         self.address = address
     }
+
+    var supportsPings: Bool { protocolVersion ?? 0 >= Hello.pingsVersion }
 }
 
 /// A change in the connections to or from a peer.

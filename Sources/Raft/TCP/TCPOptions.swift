@@ -21,6 +21,8 @@ public struct TCPOptions: Hashable, Sendable {
     /// immediately.
     public var unidentifiedConnectionsMax: Int = 64
 
+    /// The interval at which each connection carries a ping, and is checked (`LinkLiveness`).
+    public var pingIntervalMilliseconds: Int = 1_000
     /// How long connections to a removed peer stay open, so that it can learn of its removal and acknowledge it.
     public var leavingMilliseconds: Int = 10_000
     /// The maximum number of addresses stored for nodes that connected before appearing in this node's configuration.
@@ -46,7 +48,7 @@ public struct TCPOptions: Hashable, Sendable {
             ("backoffMilliseconds.lowerBound", backoffMilliseconds.lowerBound),
             ("unacknowledgedTimeoutMilliseconds", unacknowledgedTimeoutMilliseconds),
             ("unidentifiedConnectionsMax", unidentifiedConnectionsMax), ("leavingMilliseconds", leavingMilliseconds),
-            ("learnedPeersMax", learnedPeersMax),
+            ("learnedPeersMax", learnedPeersMax), ("pingIntervalMilliseconds", pingIntervalMilliseconds),
         ]
         for (name, value) in spans where value < 1 || value > Int(Int32.max) {
             return "\(name) is \(value); it must be between 1 and \(Int32.max)"

@@ -36,15 +36,17 @@ public final class TCPTransport: Transport {
     ///     means the listening port.
     ///   - committed: the newest committed configuration at startup, which determines the peers to reject.
     ///   - joinedIdentity: the cluster identity received when joining, or zero for an initial member.
+    ///   - initialMembers: the members with which this node was first started, or none if it joined.
     ///   - peers: the addresses of the other nodes. An entry for this node is ignored.
+    ///   - named: the addresses from the command line, which are tried before those of the configuration.
     ///   - runs: the histories of process starts that detect older copies of data directories, or nil for no check.
     ///   - security: the TLS settings, or nil for plaintext.
     ///   - eventLoop: the event loop of the Raft core. All channels use it, and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
-        committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress],
-        runs: PeerRuns? = nil, security: PeerSecurity? = nil,
-        eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
+        committed: Configuration = .none, joinedIdentity: UInt64 = 0, initialMembers: [NodeID] = [],
+        peers: [NodeID: PeerAddress], named: [NodeID: PeerAddress] = [:], runs: PeerRuns? = nil,
+        security: PeerSecurity? = nil, eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
     ) {
         self.nodeID = nodeID
         self.eventLoop = eventLoop
@@ -53,8 +55,8 @@ public final class TCPTransport: Transport {
             TransportCore(
                 admission: PeerAdmission(
                     nodeID: nodeID, clusterID: clusterID, incarnation: incarnation, configuration: committed,
-                    joinedIdentity: joinedIdentity),
-                advertised: advertised, peers: peers, runs: runs, security: security,
+                    joinedIdentity: joinedIdentity, initialMembers: initialMembers),
+                advertised: advertised, peers: peers, named: named, runs: runs, security: security,
                 eventLoop: eventLoop, options: options, logger: logger),
             eventLoop: eventLoop)
     }
@@ -116,6 +118,9 @@ public final class TCPTransport: Transport {
     /// Writes the buffered messages. Call it only on the event loop. It is optional, because each turn ends with a
     /// flush.
     public func flush() { core.value.flush() }
+
+    /// Read it only on the event loop.
+    public var disconnectedPeers: [NodeID] { core.value.disconnectedPeers }
 
     /// Replaces the set of peers: new ones are dialled, links to unchanged addresses stay, and those left out are
     /// disconnected after `TCPOptions.leavingMilliseconds`.

@@ -46,7 +46,6 @@ extension TransportCore {
                 if let known = peers[node] {
                     advertisedByPeers[node] =
                         address.mayReplace(known) && admission.trustsAddress(in: hello) ? address : nil
-                    links[node]?.setAdvertised(to: advertisedByPeers[node])
                 } else if learned[node] != nil || learned.count < options.learnedPeersMax {
                     learned[node] = address
                 }
@@ -76,13 +75,13 @@ extension TransportCore {
         for node in peers.keys { learned[node] = nil }
         advertisedByPeers = advertisedByPeers.filter { peers[$0.key] != nil }
         for (node, link) in links {
-            guard let address = address(of: node), !link.adopt(address: address) else { continue }
+            guard let addresses = addresses(of: node), !link.adopt(addresses) else { continue }
             link.stop()?.close(promise: nil)
             links[node] = nil
         }
         for node in Array(peers.keys) + Array(learned.keys) where node != nodeID && links[node] == nil {
-            guard let address = address(of: node) else { continue }
-            let link = PeerLink(peer: node, address: address, core: self)
+            guard let addresses = addresses(of: node) else { continue }
+            let link = PeerLink(peer: node, addresses: addresses, core: self)
             link.statistics.isInboundConnected = inbound[node] != nil
             links[node] = link
             link.dial()
@@ -95,9 +94,31 @@ extension TransportCore {
                 leaving[node] = eventLoop.assumeIsolated().scheduleTask(in: limit) { self.disconnect(node) }
             }
         }
+        scheduleLinkCheck()
     }
 
-    private func address(of node: NodeID) -> PeerAddress? { peers[node] ?? learned[node] }
+    /// The peers with which this node cannot exchange messages, in ascending order.
+    var disconnectedPeers: [NodeID] {
+        links.values.filter { $0.liveness.isBroken($0.statistics) }.map(\.peer).sorted()
+    }
+
+    private func scheduleLinkCheck() {
+        guard linkCheck == nil, !links.isEmpty else { return }
+        let interval = TimeAmount.milliseconds(Int64(options.pingIntervalMilliseconds))
+        linkCheck = eventLoop.assumeIsolated().scheduleTask(in: interval) {
+            for link in self.links.values {
+                link.liveness.check(link.statistics)
+                link.ping()
+            }
+            self.linkCheck = nil
+            self.scheduleLinkCheck()
+        }
+    }
+
+    private func addresses(of node: NodeID) -> DialAddresses? {
+        guard let configured = peers[node] else { return learned[node].map { DialAddresses(configured: $0) } }
+        return DialAddresses(named: named[node], configured: configured, advertised: advertisedByPeers[node])
+    }
 
     /// Returns true for a configured peer, or for a node that has an inbound connection and has not been removed.
     private func shouldStayConnected(_ node: NodeID) -> Bool {

@@ -33,6 +33,8 @@ final class TransportCore {
     var admission: PeerAdmission
     /// The configured members of this node's cluster and their addresses.
     var peers: [NodeID: PeerAddress]
+    /// The addresses that the command line gives for members. They never change who is a member.
+    let named: [NodeID: PeerAddress]
     /// The addresses of nodes that connected but are not in `peers`. They are needed to respond to a leader that this
     /// node's configuration does not include yet. Bounded by `learnedPeersMax`.
     var learned: [NodeID: PeerAddress] = [:]
@@ -42,6 +44,8 @@ final class TransportCore {
     /// Disconnect timers for nodes that are no longer peers.
     var leaving: [NodeID: Scheduled<Void>] = [:]
     var links: [NodeID: PeerLink] = [:]
+    /// The next check of the links, which is scheduled while there are any.
+    var linkCheck: Scheduled<Void>?
     private var server: (any Channel)?
     /// The newest inbound connection of each peer that has completed the handshake.
     var inbound: [NodeID: Inbound] = [:]
@@ -58,7 +62,8 @@ final class TransportCore {
 
     init(
         admission: PeerAdmission, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
-        runs: PeerRuns?, security: PeerSecurity?, eventLoop: any EventLoop, options: TCPOptions, logger: Logger
+        named: [NodeID: PeerAddress], runs: PeerRuns?, security: PeerSecurity?, eventLoop: any EventLoop,
+        options: TCPOptions, logger: Logger
     ) {
         self.runs = runs
         self.security = security
@@ -66,6 +71,7 @@ final class TransportCore {
         self.admission = admission
         self.advertised = advertised
         self.peers = peers
+        self.named = named
         self.eventLoop = eventLoop
         self.options = options
         self.logger = logger
@@ -76,10 +82,12 @@ final class TransportCore {
     var isListening: Bool { phase == .running && server != nil }
 
     func hello(to peer: NodeID) -> Hello {
-        Hello(
+        var hello = Hello(
             clusterID: admission.clusterID, from: nodeID, to: peer, incarnation: incarnation,
             address: advertised.map { "\($0)" } ?? "", versions: options.protocolVersions,
             run: runs?.own.current ?? .none, claim: admission.claim(to: peer))
+        hello.initialMembers = admission.bootstrapMembers
+        return hello
     }
 
     // MARK: Start and stop
@@ -136,6 +144,7 @@ final class TransportCore {
         var channels: [any Channel] = inbound.values.map(\.channel) + Array(unidentified.values)
         for end in leaving.values { end.cancel() }
         leaving = [:]
+        linkCheck?.cancel()
         if let server { channels.append(server) }
         for link in links.values {
             if let channel = link.stop() { channels.append(channel) }
@@ -226,6 +235,7 @@ final class TransportCore {
         older?.channel.close(promise: nil)
         learn(hello)
         links[node]?.statistics.isInboundConnected = true
+        links[node]?.liveness.recordReceipt()
         logger.info("peer connected", metadata: ["peer": "\(node)", "from": "\(describe(channel))"])
         report(.inboundConnected(node))
         links[node]?.closeIfPeerUsesTLS()
@@ -243,8 +253,11 @@ final class TransportCore {
 
     func deliver(_ messages: [Message], from node: NodeID, bytes: Int) {
         guard phase == .running else { return }
-        links[node]?.statistics.messagesReceived += UInt64(messages.count)
-        links[node]?.statistics.bytesReceived += UInt64(bytes)
+        if let link = links[node] {
+            link.statistics.messagesReceived += UInt64(messages.count)
+            link.statistics.bytesReceived += UInt64(bytes)
+            link.liveness.recordReceipt()
+        }
         if !messages.isEmpty, participation.phase == .open { receive(messages) }
     }
 

@@ -11,7 +11,7 @@ public struct Hello: Hashable, Sendable {
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest protocol version that this build supports. It increases when older nodes could not read the new
     /// messages.
-    public static let protocolVersion: UInt16 = 8
+    public static let protocolVersion: UInt16 = 9
     /// The oldest supported version, which is that of the first release. Two nodes use the newest version that both
     /// support.
     public static let protocolVersionMin: UInt16 = 3
@@ -25,6 +25,10 @@ public struct Hello: Hashable, Sendable {
     public static let claimsVersion: UInt16 = 5
     /// The first version that splits large messages into fragments.
     public static let fragmentsVersion: UInt16 = 7
+    /// The first version that compares the lists of initial members.
+    public static let initialMembersVersion: UInt16 = 9
+    /// The first version that sends pings.
+    public static let pingsVersion: UInt16 = 9
     public static let clusterIDBytes = 16
 
     /// The protocol versions that the dialer supports.
@@ -42,6 +46,9 @@ public struct Hello: Hashable, Sendable {
     public var run: RunMark
     /// The dialer's evidence of cluster membership. Sent from version 5 on.
     public var claim: ClusterClaim
+    /// The members with which the dialer wants to bootstrap a cluster, or none if it belongs to one already. Sent from
+    /// version 9 on.
+    public var initialMembers: [NodeID] = []
 
     public init(
         clusterID: [UInt8], from: NodeID, to: NodeID, incarnation: UInt64 = 0, address: String = "",
@@ -94,66 +101,6 @@ public struct Welcome: Hashable, Sendable {
     }
 }
 
-/// The response to a `Hello` that rejects the connection.
-public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
-    /// The cause of a refusal. Raw values are part of the wire format.
-    public enum Reason: UInt8, Sendable, CaseIterable {
-        case otherCluster = 1
-        /// The dialer asked for a different node id.
-        case otherNode = 2
-        case otherVersion = 3
-        /// The dialer's id is invalid, or is unknown and comes without proof of membership.
-        case unknownNode = 4
-        /// The dialer has the same id as the node it dialed.
-        case ownID = 5
-        /// The id belongs to a member that is recorded with a different data directory, so the dialer may have lost its
-        /// votes (bug 9 in docs/internals/bug-catalogue.md).
-        case otherDirectory = 6
-        /// The id was removed from the cluster.
-        case removed = 7
-
-        /// Whether the refusal is permanent for this process, provided that it comes from the same cluster.
-        public var isFinal: Bool { self == .otherDirectory || self == .removed }
-    }
-    public var reason: Reason
-    /// The node that refuses.
-    public var from: NodeID
-    /// The newest protocol version that the refusing node supports.
-    public var protocolVersion: UInt16
-
-    public init(reason: Reason, from: NodeID, protocolVersion: UInt16 = Hello.protocolVersion) {
-        self.reason = reason
-        self.from = from
-        self.protocolVersion = protocolVersion
-    }
-
-    public var description: String {
-        switch reason {
-        case .otherCluster: "it is node \(from) of another cluster"
-        case .otherNode: "the node at that address is \(from)"
-        case .otherVersion:
-            """
-            \(from) supports protocol versions up to \(protocolVersion), but this node supports \
-            \(Hello.protocolVersionMin) to \(Hello.protocolVersion)
-            """
-        case .unknownNode: "\(from) does not know a node with this id"
-        case .ownID: "\(from) has the same node id as this node"
-        case .otherDirectory:
-            """
-            \(from) knows this node id with another data directory, and the cluster relies on that directory's data. \
-            Start with that directory. If it is lost, empty this one and join as a new node: mneme serve --join URL \
-            --replaces ID, without --node-id and --peer. If you meant to bootstrap a new cluster, one of the --peer \
-            addresses belongs to another cluster
-            """
-        case .removed:
-            """
-            \(from) reports that this node was removed from the cluster. Ids are never reused: to rejoin, join as a \
-            new node with a new id and an empty directory
-            """
-        }
-    }
-}
-
 /// A frame that manages the connection and never reaches the core.
 public enum ControlFrame: Hashable, Sendable {
     case hello(Hello)
@@ -165,6 +112,8 @@ public enum ControlFrame: Hashable, Sendable {
     /// known runs, and is a separate frame because the dialer may have no message to send for months. It also lists the
     /// runs that the dialer knows of other nodes, at most `PeerMarks.runsMax`.
     case present([KnownRun])
+    /// From version 9 on, shows that the connection still delivers. Followers send each other no messages.
+    case ping
 }
 
 extension ControlFrame {
@@ -173,6 +122,8 @@ extension ControlFrame {
     private static let refusalType: UInt8 = 0xF2
     /// The first byte of `present`; no message begins with it.
     public static let presentType: UInt8 = 0xF3
+    /// The only byte of `ping`; no message begins with it.
+    public static let pingType: UInt8 = 0xF5
     /// Type, magic, versions, cluster id, from, to, incarnation, address length.
     private static let helloFixedBytes = 1 + Hello.magic.count + 4 + Hello.clusterIDBytes + 24 + 2
     private static let welcomeFixedBytes = 19
@@ -188,11 +139,15 @@ extension ControlFrame {
             size = ControlFrame.helloFixedBytes + hello.address.utf8.count
             if hello.versions.upperBound >= Hello.runsVersion { size += ControlFrame.runBytes }
             if hello.versions.upperBound >= Hello.claimsVersion { size += ClusterClaim.encodedBytes }
+            if hello.versions.upperBound >= Hello.initialMembersVersion { size += 4 + 8 * hello.initialMembers.count }
         case .welcome(let welcome):
             size = ControlFrame.welcomeFixedBytes
             if welcome.protocolVersion >= Hello.runsVersion { size += 1 + welcome.knownRuns.count * Self.runBytes }
             if welcome.protocolVersion >= Hello.claimsVersion { size += ClusterClaim.encodedBytes }
-        case .refusal(_, let proof): size = proof == nil ? 12 : 12 + RefusalProof.encodedBytes
+        case .refusal(let refusal, let proof):
+            size = proof == nil ? 12 : 12 + RefusalProof.encodedBytes
+            if refusal.reason == .otherMembers { size += 4 + 8 * refusal.initialMembers.count }
+        case .ping: size = 1
         case .present(let runs): size = 3 + runs.count * ControlFrame.knownRunBytes
         }
         return size
@@ -221,7 +176,10 @@ extension ControlFrame {
                 writer.uint8(refusal.reason.rawValue)
                 writer.uint16(refusal.protocolVersion)
                 writer.uint64(refusal.from.rawValue)
+                if refusal.reason == .otherMembers { writer.nodes(refusal.initialMembers) }
                 proof?.encode(to: &writer)
+            case .ping:
+                writer.uint8(ControlFrame.pingType)
             case .present(let runs):
                 writer.uint8(ControlFrame.presentType)
                 writer.uint16(UInt16(truncatingIfNeeded: runs.count))
@@ -271,8 +229,12 @@ extension ControlFrame {
             }
             let version = try reader.uint16("refusal.protocolVersion")
             let from = NodeID(try reader.uint64("refusal.from"))
+            var refusal = HandshakeRefusal(reason: reason, from: from, protocolVersion: version)
+            if reason == .otherMembers { refusal.initialMembers = try reader.nodes("refusal.initialMembers") }
             let proof = reader.remainingBytes >= RefusalProof.encodedBytes ? try RefusalProof(decoding: &reader) : nil
-            frame = .refusal(HandshakeRefusal(reason: reason, from: from, protocolVersion: version), proof: proof)
+            frame = .refusal(refusal, proof: proof)
+        case pingType:
+            frame = .ping
         case presentType:
             let count = try reader.uint16("present.runs")
             guard count <= PeerMarks.runsMax else { throw .invalidValue(field: "present.runs", value: UInt64(count)) }
@@ -307,6 +269,7 @@ extension Hello {
         writer.bytes(address)
         if versions.upperBound >= Hello.runsVersion { writer.run(run) }
         if versions.upperBound >= Hello.claimsVersion { claim.encode(to: &writer) }
+        if versions.upperBound >= Hello.initialMembersVersion { writer.nodes(initialMembers) }
     }
 
     fileprivate init(decoding reader: inout WireReader) throws(WireError) {
@@ -336,6 +299,7 @@ extension Hello {
         self.init(
             clusterID: clusterID, from: from, to: to, incarnation: incarnation, address: address,
             versions: oldest...newest, run: run, claim: claim)
+        if newest >= Hello.initialMembersVersion { initialMembers = try reader.nodes("hello.initialMembers") }
     }
 }
 
@@ -350,20 +314,5 @@ extension WireReader {
     fileprivate mutating func run(_ field: StaticString) throws(WireError) -> RunMark {
         let number = try uint64(field)
         return RunMark(number: number, mark: try uint64(field))
-    }
-}
-
-extension HandshakeRefusal.Reason {
-    /// The reason in words that suit the log of either node.
-    public var text: String {
-        switch self {
-        case .otherCluster: "the nodes belong to different clusters"
-        case .otherNode: "a different node id was expected at this address"
-        case .otherVersion: "the nodes have no protocol version in common"
-        case .unknownNode: "the node id is not that of a member"
-        case .ownID: "both nodes have the same id"
-        case .otherDirectory: "the cluster has recorded a different data directory for this node id"
-        case .removed: "the node was removed from the cluster"
-        }
     }
 }

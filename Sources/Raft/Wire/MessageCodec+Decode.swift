@@ -46,6 +46,11 @@ extension MessageCodec {
             if layout >= 5 { heartbeat.majorityDigestIndex = LogIndex(try reader.uint64("heartbeat.agreed")) }
             if layout >= 6 { heartbeat.silentMembers = try members(&reader, "heartbeat.silent") }
             if layout >= 7 { heartbeat.stalledMembers = try stalledMembers(&reader) }
+            if layout >= 8 {
+                heartbeat.disconnectedPairs = try nodePairs(&reader, "heartbeat.disconnected")
+                let lagging = LogIndex(try reader.uint64("heartbeat.lagging"))
+                heartbeat.laggingIndex = lagging == .zero ? nil : lagging
+            }
             return .heartbeat(heartbeat)
         case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
@@ -89,10 +94,18 @@ extension MessageCodec {
     }
 
     private static func members(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> [NodeID]? {
-        guard try reader.boolean(field) else { return nil }
-        var members: [NodeID] = []
-        for _ in 0..<(try reader.count(field, elementBytesMin: 8)) { members.append(NodeID(try reader.uint64(field))) }
-        return members
+        try reader.boolean(field) ? try reader.nodes(field) : nil
+    }
+
+    private static func nodePairs(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> [NodePair] {
+        var pairs: [NodePair] = []
+        for _ in 0..<(try reader.count(field, elementBytesMin: nodePairBytes)) {
+            let lower = try reader.uint64(field)
+            let higher = try reader.uint64(field)
+            guard lower < higher else { throw .invalidValue(field: "\(field)", value: higher) }
+            pairs.append(NodePair(NodeID(lower), NodeID(higher)))
+        }
+        return pairs
     }
 
     private static func stall(_ code: UInt8, _ field: String) throws(WireError) -> Stall {
@@ -129,6 +142,7 @@ extension MessageCodec {
         reply.promiseNanoseconds = try reader.uint64("heartbeatReply.promise")
         if layout >= 5 { reply.state = try stateChecksum(&reader, "heartbeatReply.state") }
         if layout >= 7 { reply.work = try workReport(&reader) }
+        if layout >= 8 { reply.disconnectedPeers = try reader.nodes("heartbeatReply.disconnected") }
         return reply
     }
 

@@ -54,10 +54,15 @@ extension MessageCodec {
             if layout >= 5 { writer.uint64(heartbeat.majorityDigestIndex.rawValue) }
             if layout >= 6 { encode(heartbeat.silentMembers, to: &writer) }
             if layout >= 7 { encode(heartbeat.stalledMembers, to: &writer) }
+            if layout >= 8 {
+                encode(heartbeat.disconnectedPairs, to: &writer)
+                writer.uint64(heartbeat.laggingIndex?.rawValue ?? 0)
+            }
         case .heartbeatReply(let reply):
             encode(reply, to: &writer)
             if layout >= 5 { encode(reply.state, to: &writer) }
             if layout >= 7 { encode(reply.work, to: &writer) }
+            if layout >= 8 { writer.nodes(reply.disconnectedPeers) }
         case .forward(let request):
             writer.uint32(UInt32(request.proposals.count))
             for proposal in request.proposals {
@@ -105,9 +110,15 @@ extension MessageCodec {
 
     private static func encode(_ members: [NodeID]?, to writer: inout WireWriter) {
         writer.uint8(members == nil ? 0 : 1)
-        guard let members else { return }
-        writer.uint32(UInt32(members.count))
-        for member in members { writer.uint64(member.rawValue) }
+        if let members { writer.nodes(members) }
+    }
+
+    private static func encode(_ pairs: [NodePair], to writer: inout WireWriter) {
+        writer.uint32(UInt32(pairs.count))
+        for pair in pairs {
+            writer.uint64(pair.lower.rawValue)
+            writer.uint64(pair.higher.rawValue)
+        }
     }
 
     private static func encode(_ members: [StalledMember], to writer: inout WireWriter) {

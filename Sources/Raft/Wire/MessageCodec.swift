@@ -6,7 +6,7 @@
 /// not crash on any input.
 public enum MessageCodec {
     /// The newest layout of the messages below.
-    public static let version: UInt8 = 7
+    public static let version: UInt8 = 8
     /// The oldest layout that is still decoded, and encoded for peers that support no newer one.
     public static let versionMin: UInt8 = 3
 
@@ -17,6 +17,7 @@ public enum MessageCodec {
         case 4, 5: 4
         case 6: 5
         case 7: 6
+        case 8: 7
         default: version
         }
     }
@@ -33,6 +34,7 @@ public enum MessageCodec {
     static let positionBytes = 16
     /// Id, cause.
     static let stalledMemberBytes = 9
+    static let nodePairBytes = 16
 
     /// First byte of a message. Numbers are never reused; 0xF0 and above are control frames.
     enum MessageType: UInt8 {
@@ -129,10 +131,12 @@ public enum MessageCodec {
             let silentBytes = 1 + (heartbeat.silentMembers.map { 4 + 8 * $0.count } ?? 0)
             let stalledBytes = 4 + stalledMemberBytes * heartbeat.stalledMembers.count
             let memberBytes = (layout >= 6 ? silentBytes : 0) + (layout >= 7 ? stalledBytes : 0)
-            return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0) + memberBytes
-        case .heartbeatReply:
+            let voterBytes = layout >= 8 ? 4 + nodePairBytes * heartbeat.disconnectedPairs.count + 8 : 0
+            return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0) + memberBytes + voterBytes
+        case .heartbeatReply(let reply):
             let laterBytes = (layout >= 5 ? 16 : 0) + (layout >= 7 ? 10 : 0)
-            return 8 + 2 + 8 + 1 + 8 + laterBytes
+            let peerBytes = layout >= 8 ? 4 + 8 * reply.disconnectedPeers.count : 0
+            return 8 + 2 + 8 + 1 + 8 + laterBytes + peerBytes
         case .forward(let request):
             var total = 4 + request.proposals.count * proposalFixedBytes
             for proposal in request.proposals { total += proposal.payload.count }

@@ -4,8 +4,8 @@
 /// identity, a random number. If one side does not know the identity yet, it is enough that either side has recorded
 /// the other's incarnation (random data directory id).
 ///
-/// A permanent refusal must be based on a committed configuration. An uncommitted one may be truncated, and a node that
-/// is told it was removed stops for good.
+/// A permanent refusal must be based on a committed configuration. An uncommitted one may be truncated, the initial one
+/// comes from one node's flags, and a node that is told it was removed stops for good.
 public struct PeerAdmission: Hashable, Sendable {
     private enum ClusterMatch { case proven, unproven, foreign }
 
@@ -22,16 +22,19 @@ public struct PeerAdmission: Hashable, Sendable {
     public var newest = Configuration.none
     /// The cluster identity that this node received when it joined, or zero.
     public var joinedIdentity: UInt64
+    /// The members with which this node was first started, in ascending order, or none if it joined.
+    public var initialMembers: [NodeID]
 
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, configuration: Configuration = .none,
-        joinedIdentity: UInt64 = 0
+        joinedIdentity: UInt64 = 0, initialMembers: [NodeID] = []
     ) {
         self.nodeID = nodeID
         self.clusterID = clusterID
         self.incarnation = incarnation
         self.configuration = configuration
         self.joinedIdentity = joinedIdentity
+        self.initialMembers = initialMembers
     }
 
     private var identity: UInt64 { configuration.identity != 0 ? configuration.identity : joinedIdentity }
@@ -42,6 +45,9 @@ public struct PeerAdmission: Hashable, Sendable {
     public func claim(to peer: NodeID) -> ClusterClaim {
         ClusterClaim(identity: identity, knownIncarnation: knownIncarnation(of: peer))
     }
+
+    /// The members with which this node wants to bootstrap a cluster, or none if it belongs to one already.
+    public var bootstrapMembers: [NodeID] { belongsToCluster ? [] : initialMembers }
 
     /// Returns the evidence to attach to a refusal sent to `peer`.
     public func proof(to peer: NodeID) -> RefusalProof {
@@ -71,7 +77,24 @@ public struct PeerAdmission: Hashable, Sendable {
         if identity != 0, hello.claim.identity != 0, hello.claim.identity != identity { return .otherCluster }
         if hello.to != nodeID { return .otherNode }
         if hello.from == nodeID { return .ownID }
+        if listsOtherMembers(hello) { return .otherMembers }
         return refusal(of: hello.from, hello.incarnation, hello.claim, version: hello.versions.upperBound)
+    }
+
+    /// Whether the peer wants to bootstrap with other members than this node. The two must not vote for each other: a
+    /// list that lacks a node would become the cluster's, and no flag could then correct it.
+    private func listsOtherMembers(_ hello: Hello) -> Bool {
+        guard !hello.initialMembers.isEmpty, !initialMembers.isEmpty else { return false }
+        // A running cluster judges its members by their directories.
+        return hello.initialMembers != initialMembers && !(belongsToCluster && configuration.isMember(hello.from))
+    }
+
+    /// Names both lists of initial members after a refusal for `otherMembers`.
+    public func disagreement(with refusal: HandshakeRefusal) -> String {
+        """
+        \(refusal), but this node with \(HandshakeRefusal.text(initialMembers)). Give all initial members the same \
+        --peer flags, or use --join for a running cluster
+        """
     }
 
     /// Returns the reason to reject the peer of an outbound connection, or nil to accept it. Both directions use the
@@ -119,7 +142,7 @@ public struct PeerAdmission: Hashable, Sendable {
     /// node whose addition this node has not seen yet. It must be accepted, because it may be the leader.
     public func refusal(of peer: NodeID, incarnation: UInt64) -> HandshakeRefusal.Reason? {
         if peer.rawValue == 0 { return .unknownNode }
-        if configuration.wasRemoved(peer) { return .removed }
+        if belongsToCluster, configuration.wasRemoved(peer) { return .removed }
         guard let member = configuration.member(peer), member.incarnation != 0 else { return nil }
         return member.incarnation == incarnation ? nil : .otherDirectory
     }

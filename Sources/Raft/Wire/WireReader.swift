@@ -76,3 +76,12 @@ public struct WireReader {
         guard remainingBytes == 0 else { throw .trailingBytes(count: remainingBytes) }
     }
 }
+
+extension WireReader {
+    /// Reads a list of node ids.
+    mutating func nodes(_ field: StaticString) throws(WireError) -> [NodeID] {
+        var nodes: [NodeID] = []
+        for _ in 0..<(try count(field, elementBytesMin: 8)) { nodes.append(NodeID(try uint64(field))) }
+        return nodes
+    }
+}

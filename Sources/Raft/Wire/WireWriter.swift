@@ -41,3 +41,11 @@ public struct WireWriter {
     /// Checks that the buffer has been filled exactly.
     public func finish() { precondition(offset == target.count, "encoded size was computed too large") }
 }
+
+extension WireWriter {
+    /// Writes a list of node ids.
+    mutating func nodes(_ nodes: [NodeID]) {
+        uint32(UInt32(nodes.count))
+        for node in nodes { uint64(node.rawValue) }
+    }
+}

@@ -66,6 +66,7 @@ final class ListCluster: @unchecked Sendable {
     func crash(_ id: NodeID, _ end: CrashKind = .powerLoss) { cluster.crash(id, end) }
     func stop(_ id: NodeID, done: @escaping @Sendable () -> Void) { cluster.stop(id, done: done) }
     func isRunning(_ id: NodeID) -> Bool { cluster.isRunning(id) }
+    func raft(_ id: NodeID) -> RaftNode? { cluster.raft(id) }
     func status(_ id: NodeID) -> CoreStatus? { cluster.status(id) }
     func machine(_ id: NodeID) -> ListMachine? { cluster.machine(id) as? ListMachine }
     func gauges(_ id: NodeID) -> NodeGauges.Values? { cluster.gauges(id) }

@@ -74,10 +74,12 @@ enum WireSamples {
             heartbeat.stalledMembers = Stall.allCases.prefix(Int(count)).map {
                 StalledMember(id: NodeID(count), cause: $0)
             }
+            heartbeat.disconnectedPairs = (0..<count).map { NodePair(NodeID($0 + 7), NodeID(count)) }
+            heartbeat.laggingIndex = count == 0 ? nil : LogIndex(count)
             return .heartbeat(heartbeat)
         case 8:
             let level = UInt16(truncatingIfNeeded: random.next())
-            return .heartbeatReply(
+            var reply =
                 HeartbeatReply(
                     round: random.number(), featureLevelMax: level, matched: LogIndex(random.number()),
                     isRejectingEntries: flag,
@@ -85,7 +87,9 @@ enum WireSamples {
                     state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number()),
                     work: WorkReport(
                         writeTicks: UInt32(level), applyTicks: UInt32(count), stall: Stall(rawValue: UInt8(level % 4)),
-                        hasResigned: flag)))
+                        hasResigned: flag))
+            reply.disconnectedPeers = (0..<count).map { NodeID(UInt64($0)) }
+            return .heartbeatReply(reply)
         case 9:
             let proposals = (0..<count).map { _ in
                 let length = Int(random.next() % UInt64(payloadBytesMax + 1))
