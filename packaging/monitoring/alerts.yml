@@ -35,6 +35,14 @@ groups:
           summary: "{{ $labels.job }} has lost a voter, and stops if another one fails."
           description: "mneme cluster status names the node. Start or replace it, and restart no other node until then."
 
+      - alert: MnemeVotersDisconnected
+        expr: max by (job, pair) (mneme_cluster_voters_disconnected) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes {{ $labels.pair }} of {{ $labels.job }} cannot connect, so the cluster tolerates fewer failures."
+          description: "Check the firewalls between them, and their --peer flags. Restart no other node until then."
+
       - alert: MnemeTwoClusters
         expr: count by (job) (count by (job, cluster_id) (mneme_build_info)) > 1 or count by (job) (count by (job, cluster_identity) (mneme_build_info{cluster_identity!=""})) > 1
         for: 1m

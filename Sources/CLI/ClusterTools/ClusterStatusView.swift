@@ -52,7 +52,8 @@ public struct ClusterStatusView: Sendable {
         let tls = TransportText.section(results.compactMap(\.report))
         let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
         let verdict = health.map { "\n" + "\($0.state): \($0.summary)".escapedLine } ?? ""
-        return table.text + otherMembers + verdict + sites + storage + model + tls + peers + keys + problem
+        let dials = results.compactMap(\.report).flatMap(\.failedDials).map { "\nWARNING: \($0.escapedLine)" }.joined()
+        return table.text + otherMembers + verdict + dials + sites + storage + model + tls + peers + keys + problem
     }
 
     /// The disk usage and storage warnings of each node. Nodes that run older versions do not report them.
@@ -113,7 +114,7 @@ public struct ClusterStatusView: Sendable {
 
     /// An error message if the responding nodes belong to different clusters, or nil.
     public var clusterProblem: String? {
-        MixedClusters.problem(results.compactMap(\.report)).map { "\($0); \(MixedClusters.advice)" }
+        MixedClusters.problem(results.compactMap(\.report)).map { "\($0.text); \($0.advice)" }
     }
 
     public var json: JSONValue {

@@ -2,24 +2,47 @@ import Client
 
 /// Detects endpoints that belong to different clusters, for `cluster status`, `cluster verify` and `doctor`.
 public enum MixedClusters {
-    public static let advice =
+    private static let runningAdvice =
         """
         clients that use these endpoints may write to either cluster. After a restore, stop the nodes of the previous \
         cluster and never start them from their old directories again; otherwise pass --endpoints of one cluster only
         """
+    private static let bootstrapAdvice =
+        """
+        to form one cluster, restart the nodes with the same --peer and --cluster-id flags. A node that already has a \
+        leader keeps its members, so it also needs an empty --data-dir
+        """
+    private static let aloneAdvice = "Each node is a cluster of one: to form one cluster, they need --peer or --join"
 
-    /// Returns an error message if the nodes report different cluster names or identities, or nil if they agree. An
-    /// identity is a random number that distinguishes clusters of the same name.
-    public static func problem(_ reports: [NodeReport]) -> String? {
+    /// Returns what is wrong and what to do, or nil if the nodes agree on their cluster.
+    public static func problem(_ reports: [NodeReport]) -> (text: String, advice: String)? {
+        let isBootstrapping = reports.contains(where: isWaitingForFirstLeader)
         var clusters = Set(reports.map(\.clusterID))
         if clusters.count == 1 {
-            // Nodes that run older versions or are still catching up report no identity.
+            // An identity is a random number that distinguishes clusters of the same name. Nodes that run older
+            // versions or are still catching up report none.
             clusters = Set(
                 reports.compactMap { report in
                     report.document["cluster_identity"]?.stringValue.map { "\(report.clusterID) (identity \($0))" }
                 })
         }
+        if clusters.count <= 1, isBootstrapping { clusters = memberLists(reports) }
         guard clusters.count > 1 else { return nil }
-        return "the endpoints belong to different clusters: \(clusters.sorted().joined(separator: ", "))"
+        let areAllAlone = reports.allSatisfy { $0.peers.count == 1 }
+        return (
+            "the endpoints belong to different clusters: \(clusters.sorted().joined(separator: ", "))",
+            isBootstrapping ? bootstrapAdvice : areAllAlone ? "\(runningAdvice). \(aloneAdvice)" : runningAdvice
+        )
+    }
+
+    /// A joining node is in term zero too, but knows no members yet.
+    private static func isWaitingForFirstLeader(_ report: NodeReport) -> Bool {
+        report.term == 0 && !report.peers.isEmpty
+    }
+
+    private static func memberLists(_ reports: [NodeReport]) -> Set<String> {
+        let byList = Dictionary(grouping: reports.filter { !$0.peers.isEmpty }) { $0.peers.map(\.id).sorted() }
+        func text(_ ids: [UInt64]) -> String { ids.map(String.init).joined(separator: " ") }
+        return Set(byList.map { "members \(text($0.key)) (according to node \(text($0.value.map(\.nodeID))))" })
     }
 }

@@ -11,6 +11,8 @@ public struct ReportedHealth: Sendable {
     public var silent: [NodeReport.Peer]
     /// The members that respond, but do not store or apply entries in time.
     public var stalled: [NodeReport.Peer]
+    /// The voters that cannot connect to another voter, although both respond to the leader.
+    public var disconnected: [NodeReport.Peer]
     /// The node whose status this is.
     public var source: NodeReport
 
@@ -31,6 +33,8 @@ public struct ReportedHealth: Sendable {
         silent = best.peers.filter { ids.contains("\($0.id)") }
         let stalledIDs = (health?["stalled"]?.arrayValue ?? []).compactMap { $0["id"]?.text }
         stalled = best.peers.filter { stalledIDs.contains("\($0.id)") }
+        let pairedIDs = (health?["disconnected"]?.arrayValue ?? []).flatMap { $0.arrayValue ?? [] }.map(\.text)
+        disconnected = best.peers.filter { pairedIDs.contains("\($0.id)") }
         source = best
     }
 }
@@ -38,6 +42,17 @@ public struct ReportedHealth: Sendable {
 extension NodeReport {
     /// Why the node's `/readyz` fails, such as `catching_up`. Nil if it is ready or does not report it.
     public var unreadiness: String? { document["health"]?["not_ready_reason"]?.stringValue }
+
+    /// One sentence for each member that the node cannot connect to, unless its TLS problems have the same reason.
+    public var failedDials: [String] {
+        let tlsProblems = (document["tls"]?["problems"]?.arrayValue ?? []).compactMap(\.stringValue)
+        return (document["health"]?["failed_dials"]?.arrayValue ?? []).compactMap { dial in
+            guard let id = dial["id"]?.text, let address = dial["address"]?.stringValue,
+                let reason = dial["reason"]?.stringValue, !tlsProblems.contains(where: { $0.hasSuffix(reason) })
+            else { return nil }
+            return "node \(nodeID) cannot connect to node \(id) at \(address): \(reason)"
+        }
+    }
 
     /// Whether the node reports that its own log or database is stalled.
     public var isStorageStalled: Bool { ["log", "apply"].contains(document["health"]?["own_stall"]?.stringValue) }

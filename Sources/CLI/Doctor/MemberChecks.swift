@@ -11,7 +11,7 @@ enum MemberChecks {
     ///   - reports: Must not be empty.
     ///   - unreachable: The failures of the endpoints that the finding about silent members stands for.
     static func findings(_ reports: [NodeReport], ownVersion: String, unreachable: [String] = []) -> [Finding] {
-        if let problem = MixedClusters.problem(reports) { return [.problem(.cluster, problem, MixedClusters.advice)] }
+        if let problem = MixedClusters.problem(reports) { return [.problem(.cluster, problem.text, problem.advice)] }
         return members(reports, unreachable) + digests(reports) + [versions(reports, own: ownVersion)]
     }
 
@@ -39,6 +39,14 @@ enum MemberChecks {
         return [Finding(level: level, check: .cluster, text: health.summary, advice: advice)]
     }
 
+    private static func disconnections(_ health: ReportedHealth, _ reports: [NodeReport]) -> [Finding] {
+        guard !health.disconnected.isEmpty else { return [] }
+        let names = health.disconnected.map { "node \($0.id) (raft \($0.address))" }.joined(separator: ", ")
+        let text = ([health.summary] + reports.flatMap(\.failedDials)).joined(separator: "; ")
+        let advice = "check the firewalls and --peer flags of \(names), and stop or remove no other node until then"
+        return [.problem(.cluster, text, advice)]
+    }
+
     private static func members(_ reports: [NodeReport], _ unreachable: [String]) -> [Finding] {
         let health = ReportedHealth(reports).flatMap { $0.state == "unknown" ? nil : $0 }
         let newest = reports.filter { $0.role == "leader" }.max { $0.term < $1.term }
@@ -46,7 +54,7 @@ enum MemberChecks {
             guard let id = reports.compactMap(\.leaderID).first else { return [] }
             return [.ok(.cluster, "node \(id) is the leader; add it to --endpoints to check all members")]
         }
-        var found = health.map(stalls) ?? []
+        var found = health.map { stalls($0) + disconnections($0, reports) } ?? []
         // Each node reports the lack of a leader itself.
         guard health?.state != "unavailable" else { return found }
         let silent =

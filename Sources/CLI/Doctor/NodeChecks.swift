@@ -77,8 +77,9 @@ enum NodeChecks {
         }
         guard report.leaderID != nil, report.unreadiness != "no_leader" else {
             let others = report.peers.filter { $0.id != report.nodeID }.map { "\($0.id) at \($0.address)" }
+            let text = ["the node knows of no leader, so it cannot accept writes"] + report.failedDials
             return .problem(
-                .node, "the node knows of no leader, so it cannot accept writes",
+                .node, text.joined(separator: "; "),
                 others.isEmpty
                     ? "read the node's standard error"
                     : """
@@ -113,6 +114,10 @@ enum NodeChecks {
         if let contents {
             space.text += "; the database holds \(contents.summary)"
             if let remedy = contents.remedy { space.advice = space.advice.map { "\(remedy); or \($0)" } }
+        }
+        if let refusal = storage["refusal"]?.stringValue {
+            let advice = "remove other files from the volume, or raise its quota; no restart is needed"
+            return [.problem(.disk, "the disk refuses new files (\(refusal)), with \(space.text)", advice)]
         }
         // On a full disk, the first problem that the node reports only repeats the `space` finding, so it is dropped.
         let waiting = texts(storage["problems"]).dropFirst(space.level == .problem ? 1 : 0)

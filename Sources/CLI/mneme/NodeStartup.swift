@@ -17,12 +17,7 @@ struct NodeStartup {
     let logger: Logger
 
     /// Starts a node that has neither `--join` nor `--discover`.
-    func alone() throws -> Outcome {
-        var flags = flags
-        let found = try ServeConfiguration.readBootstrap(of: flags)
-        if found == nil { try flags.inferNodeIDFromCertificate() }
-        return (try ServeConfiguration(flags: flags, bootstrap: found), nil)
-    }
+    func alone() throws -> Outcome { (try ServeConfiguration(startingAlone: flags), nil) }
 
     /// Starts a node with `--join`. It resumes if its directory holds a member, unless that is the one to replace.
     func joining(through survey: ClusterSurvey) async throws -> Outcome {

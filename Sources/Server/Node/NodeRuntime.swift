@@ -72,13 +72,12 @@ struct NodeRuntime {
             nodeID: NodeID(configuration.nodeID), clusterID: configuration.clusterIDBytes,
             incarnation: directory.identity.incarnation, advertised: configuration.bootstrap.address,
             committed: replicated ?? configuration.bootstrap.configuration,
-            joinedIdentity: configuration.bootstrap.identity, peers: seeds, runs: runs, security: certificates.forNodes,
-            eventLoop: loop, options: configuration.transportOptions, logger: logger)
+            joinedIdentity: configuration.bootstrap.identity, initialMembers: directory.initialMembers, peers: seeds,
+            named: configuration.peersWereNamed && !configuration.bootstrap.isJoining ? seeds : [:], runs: runs,
+            security: certificates.forNodes, eventLoop: loop, options: configuration.transportOptions, logger: logger)
         // Connect to all current members, not only the initial ones, so that each can check whether this data directory
         // was replaced by an older copy.
-        if let replicated {
-            transport.updatePeers(following: Self.redirected(replicated, namedPeers), seeds: seeds)
-        }
+        if let replicated { transport.updatePeers(following: replicated, seeds: seeds) }
     }
 
     /// Records this process start (a run) in the data directory's run history. Peers remember the runs that they have
@@ -100,11 +99,6 @@ struct NodeRuntime {
         }
     }
 
-    /// The member addresses given by `--peer`.
-    private var namedPeers: [NodeID: PeerAddress] {
-        configuration.peersWereNamed && !configuration.bootstrap.isJoining ? configuration.bootstrap.seeds : [:]
-    }
-
     func makeNode(
         _ started: RecoveredNode, machine: MemoryMachine, ending: StopSignal, logger: Logger
     ) throws -> RaftNode {
@@ -113,7 +107,6 @@ struct NodeRuntime {
         let seeds = configuration.bootstrap.seeds
         let applied = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
         let members = (applied ?? configuration.bootstrap.configuration).members
-        let named = namedPeers
         return RaftNode(
             started: started, nodeID: NodeID(configuration.nodeID),
             configuration: configuration.bootstrap.configuration,
@@ -123,9 +116,7 @@ struct NodeRuntime {
             run: try RunCounter.next(disk: directory.logDisk, incarnation: directory.identity.incarnation),
             gauges: directory.storage.makeGauges(isAlone: members.count == 1, logger: logger),
             observers: RaftNode.Observers(
-                configurationChanged: { [transport] in
-                    transport.updatePeers(following: Self.redirected($0, named), seeds: seeds)
-                },
+                configurationChanged: { [transport] in transport.updatePeers(following: $0, seeds: seeds) },
                 configurationCommitted: { [transport] in transport.updateAdmission(committed: $0) },
                 removed: { ending.end(.removed) },
                 rollbackDetected: { ending.exitImmediately("\($0)", isFinal: true) },
@@ -138,22 +129,10 @@ struct NodeRuntime {
         guard space.isLow else {
             return logger.notice("the disk of \(path) has enough free space again: new writes are accepted")
         }
-        logger.warning("the disk of \(path) has too little free space for new writes: \(space.summary)")
-    }
-
-    /// Overrides member addresses with those from the command line, so that a cluster whose machines got new addresses
-    /// can still start. The command line never changes who is a member.
-    static func redirected(_ configuration: Configuration, _ named: [NodeID: PeerAddress]) -> Configuration {
-        guard !configuration.isNone, !named.isEmpty else { return configuration }
-        let members = configuration.members.map { member in
-            var member = member
-            if let address = named[member.id] { member.address = "\(address)" }
-            return member
+        if space.refusal != nil {
+            return logger.warning("the disk of \(path) \(space.problem), so new writes are refused")
         }
-        return Configuration(
-            members: members, voters: configuration.voters, outgoing: configuration.outgoing,
-            usedThrough: configuration.usedThrough, skipped: configuration.skipped,
-            featureLevel: configuration.featureLevel, identity: configuration.identity)
+        logger.warning("the disk of \(path) has too little free space for new writes: \(space.summary)")
     }
 
     func makeService(_ node: RaftNode, _ ending: StopSignal) -> ReplicatedMemoryService {

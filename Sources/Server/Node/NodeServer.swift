@@ -169,6 +169,9 @@ public final class NodeServer: Sendable {
         do {
             return try await self.listen(on: listen, runtime, node, ending)
         } catch let error as TransportError {
+            if runtime.directory.isUnused, configuration.peersWereNamed, configuration.fallbackListenHost == nil {
+                throw configuration.firstStartProblem(error)
+            }
             guard error.isHostProblem, let host = configuration.fallbackListenHost else { throw error }
             logger.warning(
                 "\(listen.host) is not an address of this machine: listening for other nodes on \(host) instead")

@@ -1,3 +1,5 @@
+import RaftCore
+
 /// Which members are working, and how many more voters may fail.
 ///
 /// The leader names the other members in every heartbeat, so all nodes that hear it report the same health.
@@ -5,7 +7,7 @@ public struct ClusterHealth: Hashable, Sendable {
     /// The overall condition of the cluster.
     public enum State: String, Sendable, CaseIterable {
         case healthy
-        /// A member is silent or stalled, but the cluster serves.
+        /// A member is silent or stalled, or two voters cannot connect, but the cluster serves.
         case degraded
         /// This node knows no leader that can commit and apply writes.
         case unavailable
@@ -18,6 +20,10 @@ public struct ClusterHealth: Hashable, Sendable {
     /// The ids of the members that do not respond to the leader.
     public var silent: [UInt64] = []
     public var stalled: [Stalled] = []
+    /// The voters that respond to the leader, but cannot connect to each other.
+    public var disconnected: [NodePair] = []
+    /// This node's failed dials that may explain why it has no leader, or is in `disconnected`.
+    public var failedDials: [FailedDial] = []
     /// The cause, if this node is stalled. It knows that of its own log and database even without a leader.
     public var ownStall: String?
     /// The voters that are working, and how many more of them may fail. Nil unless the state is healthy or degraded.
@@ -40,9 +46,23 @@ public struct ClusterHealth: Hashable, Sendable {
         }
     }
 
+    /// Why this node cannot connect to another member.
+    public struct FailedDial: Hashable, Sendable {
+        public var id: UInt64
+        public var address: String
+        public var reason: String
+
+        public init(id: UInt64, address: String, reason: String) {
+            self.id = id
+            self.address = address
+            self.reason = reason
+        }
+    }
+
     /// The distance of an available cluster from losing its majority.
     public struct Margin: Hashable, Sendable {
         public var votersAlive: Int
+        /// Whichever voters fail, up to this number, a majority remains in which all can reach each other.
         public var failuresTolerated: Int
 
         public init(votersAlive: Int, failuresTolerated: Int) {
@@ -58,11 +78,15 @@ public struct ClusterHealth: Hashable, Sendable {
         self.margin = margin
     }
 
-    /// What is wrong with the members that are not working.
+    /// The two node ids of each pair in `disconnected`.
+    public var disconnectedIDs: [[UInt64]] { disconnected.map { [$0.lower.rawValue, $0.higher.rawValue] } }
+
+    /// What is wrong with the members and their connections.
     public var faults: [String] {
         let ids = silent.map(String.init).joined(separator: ", ")
         let silence = "\(silent.count == 1 ? "node \(ids) is" : "nodes \(ids) are") not responding"
         return (silent.isEmpty ? [] : [silence]) + stalled.map { "node \($0.id) \($0.symptom)" }
+            + disconnected.map { "nodes \($0.lower.rawValue) and \($0.higher.rawValue) cannot connect to each other" }
     }
 
     /// One sentence for people, which every tool shows unchanged.

@@ -101,6 +101,7 @@ tests:
       - {series: 'mneme_outcomes_evicted_age_seconds{job="mneme", instance="a"}', values: 36x60}
       - {series: 'mneme_changes_evicted_total{job="mneme", instance="a"}', values: 0+256x60}
       - {series: 'mneme_changes_oldest_age_seconds{job="mneme", instance="a"}', values: 36x60}
+      - {series: 'mneme_cluster_voters_disconnected{job="mneme", instance="a", pair="1 and 3"}', values: 1x60}
       # One cluster whose targets all fail, and one whose targets have disappeared.
       - {series: 'up{job="mneme-stopped", instance="e"}', values: 0x60}
       - {series: 'mneme_build_info{job="mneme-gone", instance="f"}', values: 1x10}
@@ -112,6 +113,7 @@ tests:
           - {labels: '{alertname="MnemeNoLeader"}', value: 1}
           - {labels: '{alertname="MnemeClusterDown"}', value: 2}
           - {labels: '{alertname="MnemeNoFailureTolerated"}', value: 1}
+          - {labels: '{alertname="MnemeVotersDisconnected"}', value: 1}
           - {labels: '{alertname="MnemeConnectionsFull"}', value: 1}
           - {labels: '{alertname="MnemeRetryWindowShort"}', value: 1}
           - {labels: '{alertname="MnemeChangeStreamShort"}', value: 1}

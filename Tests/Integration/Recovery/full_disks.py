@@ -1,6 +1,6 @@
 """Fills three equal volumes, runs the commands that the error names, and checks that writes resume and nothing is lost.
 
-It mounts a tmpfs for each node, so run it with `unshare --mount`. Arguments choose among the cases in `CASES`.
+It mounts a tmpfs for each node, so run it with `unshare --mount`. Arguments choose among `CASES` and `inodes`.
 """
 
 import base64
@@ -9,6 +9,7 @@ import itertools
 import json
 import random
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -29,12 +30,12 @@ class SmallCluster(Cluster):
 
 
 @contextlib.contextmanager
-def small_cluster(count: int = 3) -> Iterator[Cluster]:
+def small_cluster(count: int = 3, options: str = f"size={MEBIBYTES}m") -> Iterator[Cluster]:
     with Sandbox() as sandbox, contextlib.ExitStack() as mounts:
         for place in range(count):
             volume = sandbox.home / f"volume-{place}"
             volume.mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MEBIBYTES}m", "mneme-test", volume], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", options, "mneme-test", volume], check=True)
             mounts.callback(subprocess.check_call, ["umount", "-l", volume])
         yield SmallCluster(sandbox, [[] for _ in range(count)])
 
@@ -190,12 +191,36 @@ def check_low_reserve(cluster: Cluster) -> None:
     until("writes resume", lambda: request(cluster.ports[0], "POST", *memory(0))[0] < 300)
 
 
+def check_inodes(cluster: Cluster) -> None:
+    """If another program has used up the inodes, the error, the log, the status and the doctor all say so."""
+    await_nodes(cluster)
+    node = cluster.nodes[0]
+    litter = Path(node.data).parent / "litter"
+    litter.mkdir()
+    with contextlib.suppress(OSError):
+        for number in itertools.count():
+            (litter / str(number)).touch()
+    refusal = fill(cluster, records(1, 200_000))
+    commands = [["cluster", "status"], ["doctor"]]
+    reports = [cluster.sandbox.attempt(*words, f"--endpoints={node.endpoint}") for words in commands]
+    for text in [refusal, node.log(), *(" ".join(report.stdout.split()) for report in reports)]:
+        assert "no free inodes" in text and "nearly full" not in text, text
+    assert reports[1].returncode == 1
+    shutil.rmtree(litter)
+    until("writes resume", lambda: request(node.port, "POST", *memory(0))[0] < 300)
+
+
 def main() -> None:
-    for case, restarts in itertools.product(sys.argv[1:] or CASES, (False, True)):
+    chosen = sys.argv[1:] or [*CASES, "inodes"]
+    if "inodes" in chosen:
+        with small_cluster(1, "size=256m,nr_inodes=200") as cluster:
+            check_inodes(cluster)
+        print("ok: inodes", flush=True)
+    for case, restarts in itertools.product([case for case in chosen if case != "inodes"], (False, True)):
         with small_cluster() as cluster:
             check(cluster, case, restarts)
         print(f"ok: {case}{', after a restart' if restarts else ''}", flush=True)
-    if "memories" in (sys.argv[1:] or CASES):
+    if "memories" in chosen:
         with small_cluster(1) as cluster:
             check_low_reserve(cluster)
         print("ok: memories, with a low reserve")

@@ -111,10 +111,23 @@ struct BootstrapTests {
     private func reconcile(_ root: String, _ flags: ServeFlags, _ replicated: Configuration?) throws -> [String] {
         var flags = flags
         flags.dataDirectory = root
-        let configuration = try ServeConfiguration(
-            flags: flags, bootstrap: try ServeConfiguration.readBootstrap(of: flags))
+        let configuration = try ServeConfiguration(startingAlone: flags)
         var directory = try DataDirectory.open(configuration)
         return try directory.reconcile(configuration, replicated: replicated)
+    }
+
+    /// Opens the log as a start does, and returns its identity.
+    @discardableResult
+    private func openLog(_ root: String, voting: Bool = false) throws -> LogIdentity {
+        var flags = flags()
+        flags.dataDirectory = root
+        let directory = try DataDirectory.open(ServeConfiguration(startingAlone: flags))
+        let options = LogOptions(segmentBytes: 8 << 20)
+        let (log, _) = try WriteAheadLog.open(disk: directory.logDisk, identity: directory.identity, options: options)
+        defer { log.close() }
+        let vote = HardState(term: Term(1), vote: NodeID(1), commit: .zero)
+        if voting { try log.append([PersistRequest(sequence: 1, hardState: vote)]) }
+        return directory.identity
     }
 
     private func withDirectory(_ body: (String) throws -> Void) throws {
@@ -125,9 +138,28 @@ struct BootstrapTests {
         try body(root)
     }
 
-    @Test func `before replication, other initial members are refused and new addresses are adopted`() throws {
+    @Test func `a directory that has never voted takes another id, name and list of members`() throws {
+        try withDirectory { root in
+            _ = try reconcile(root, flags(["1=h:1", "2=h:2", "4=h:3"], name: "typo"), nil)
+            let first = try openLog(root)
+            _ = try reconcile(root, flags(["1=h:1", "2=h:2", "3=h:3"], id: 2), nil)
+            let found = try #require(try DataDirectory.readBootstrap(at: root, nodeID: 1))
+            #expect(found.members.map(\.id) == [1, 2, 3])
+            #expect(found.clusterName == "mneme")
+            let second = try openLog(root, voting: true)
+            #expect(second.nodeID == NodeID(2))
+            #expect(second.incarnation != first.incarnation)
+            #expect(throws: ServeConfiguration.Problem.self) {
+                try reconcile(root, flags(["1=h:1", "2=h:2", "3=h:3"], id: 3), nil)
+            }
+            #expect(try openLog(root) == second)
+        }
+    }
+
+    @Test func `after a vote, other initial members are refused and new addresses are adopted`() throws {
         try withDirectory { root in
             #expect(try reconcile(root, flags(["1=h:1", "2=h:2"]), nil) == [])
+            try openLog(root, voting: true)
             #expect(try reconcile(root, flags(), nil) == [])
             let problem = #expect(throws: ServeConfiguration.Problem.self) {
                 try reconcile(root, flags(["1=h:1", "2=h:2", "3=h:3"]), nil)
@@ -141,12 +173,13 @@ struct BootstrapTests {
         }
     }
 
-    @Test func `a start with conflicting initial members fails before it creates a log`() async throws {
+    @Test func `a start with conflicting initial members leaves the log unchanged`() async throws {
         let root = NSTemporaryDirectory() + "mneme-founding-" + UUID().uuidString
         defer {
             do { try FileManager.default.removeItem(atPath: root) } catch { Issue.record("\(error)") }
         }
         _ = try reconcile(root, flags(["1=h:1", "2=h:2"]), nil)
+        try openLog(root, voting: true)
         let before = try FileManager.default.contentsOfDirectory(atPath: "\(root)/log").sorted()
         var wrong = flags(["1=h:1", "2=h:2", "3=h:3"])
         wrong.dataDirectory = root
@@ -171,9 +204,6 @@ struct BootstrapTests {
             #expect(
                 warnings[3].contains(
                     "--peer gives h:44 for node 4, but the cluster configuration has h:4: this node dials"))
-            let redirected = NodeRuntime.redirected(replicated, [NodeID(4): PeerAddress(host: "x", port: 44)])
-            #expect(redirected.members.map(\.address) == ["h:1", "x:44"])
-            #expect(redirected.voters == replicated.voters)
             // A node that is the only member cannot have missed a membership change, so this is certainly an error.
             let alone = Configuration(members: [members[0]], voters: [NodeID(1)])
             let problem = #expect(throws: ServeConfiguration.Problem.self) {

@@ -29,6 +29,41 @@ struct ClusterHealthTests {
         #expect(health(voters: [1, 2, 3, 4], silent: [2]).margin?.failuresTolerated == 0)
     }
 
+    private func health(voters: UInt64, disconnected: [NodePair]) -> ClusterHealth {
+        MembershipState(
+            configuration: Configuration(voters: (1...voters).map { NodeID($0) }), term: 1, leaderID: 1, lastIndex: 1,
+            progress: [], silent: [], disconnected: disconnected
+        ).health
+    }
+
+    @Test func `a pair of voters that cannot connect is named, and is no spare`() {
+        let health = health(voters: 3, disconnected: [NodePair(NodeID(3), NodeID(2))])
+        #expect(health.state == .degraded)
+        #expect(
+            health.summary
+                == "nodes 2 and 3 cannot connect to each other; 3 of 3 voters are alive, and no more may fail")
+    }
+
+    @Test func `for any broken links among four followers, exactly the promised failures leave a connected majority`() {
+        let links = (UInt64(2)...4).flatMap { low in (low + 1...5).map { NodePair(NodeID(low), NodeID($0)) } }
+        let groups = (0..<32).map { bits in (1...5).filter { bits >> ($0 - 1) & 1 == 1 }.map { NodeID(UInt64($0)) } }
+        for bits in 0..<1 << links.count {
+            let broken = links.indices.filter { bits >> $0 & 1 == 1 }.map { links[$0] }
+            let majorities = groups.filter { group in
+                group.count == 3 && !broken.contains { group.contains($0.lower) && group.contains($0.higher) }
+            }
+            let fatal = groups.filter { failed in majorities.allSatisfy { $0.contains(where: failed.contains) } }
+            let tolerated = max(0, (fatal.map(\.count).min() ?? 0) - 1)
+            #expect(health(voters: 5, disconnected: broken).margin?.failuresTolerated == tolerated, "\(broken)")
+        }
+    }
+
+    @Test func `a cluster promises nothing before its first leader has heard every member`() {
+        var state = state(stalled: [:])
+        state.isBootstrapping = true
+        #expect(state.health == ClusterHealth(.unknown, voters: 3))
+    }
+
     @Test func `a joint change needs both majorities`() {
         #expect(health(voters: [1, 2, 4], outgoing: [1, 2, 3], silent: [3]).margin?.failuresTolerated == 0)
     }

@@ -82,6 +82,8 @@ enum NodeRoutes {
             "busy": .bool(unreadiness == .busy),
             "silent": .array(health.silent.map { JSONValue.number($0) }), "state": .string(health.state.rawValue),
             "stalled": .array(health.stalled.map(document)), "own_stall": .nullable(health.ownStall),
+            "disconnected": .array(health.disconnectedIDs.map { .array($0.map { JSONValue.number($0) }) }),
+            "failed_dials": .array(health.failedDials.map(document)),
             "summary": .string(health.summary), "voters": .count(health.voters),
             "voters_alive": health.margin.map { JSONValue.count($0.votersAlive) } ?? .null,
             "zone_warning": .nullable(health.zoneWarning),
@@ -90,6 +92,10 @@ enum NodeRoutes {
 
     private static func document(_ member: ClusterHealth.Stalled) -> JSONValue {
         ["cause": .string(member.cause), "id": .number(member.id)]
+    }
+
+    private static func document(_ dial: ClusterHealth.FailedDial) -> JSONValue {
+        ["address": .string(dial.address), "id": .number(dial.id), "reason": .string(dial.reason)]
     }
 
     private static func document(_ report: ResourceReport) -> JSONValue {
@@ -114,7 +120,7 @@ enum NodeRoutes {
         return [
             "free_bytes": .number(report.freeBytes), "low": .bool(report.isLow), "parts": .object(parts),
             "problems": .array(report.problems.map(JSONValue.string)), "room_bytes": .number(report.capacityBytes),
-            "wanted_bytes": .number(report.minimumFreeBytes),
+            "wanted_bytes": .number(report.minimumFreeBytes), "refusal": .nullable(report.refusal),
         ]
     }
 
@@ -290,6 +296,9 @@ private enum Shapes {
         "not_ready_reason": .text.orNull,
         "busy?": .flag.described("Whether only a backlog keeps this node from being ready."),
         "stalled?": .list(["id": .count, "cause": .text.described("`log`, `apply`, `replication` or `space`.")]),
+        "disconnected?": Shape.list(.list(.count)).described("The pairs of voters that cannot connect to each other."),
+        "failed_dials?": Shape.list(["id": .count, "address": .text, "reason": .text])
+            .described("Why this node cannot connect to others, if it has no leader or is in `disconnected`."),
         "own_stall?": .text.orNull.described("The cause, if this node is stalled."),
     ]).named("ClusterHealth")
 
@@ -300,6 +309,7 @@ private enum Shapes {
     static let storage = Shape.object([
         "free_bytes": .count.orNull, "wanted_bytes": .count.orNull, "room_bytes": .count, "low": .flag,
         "problems": .texts,
+        "refusal?": .text.orNull.described("The file system's error, if it refuses files although bytes are free."),
         "parts": .map(["bytes": .count, "percent": .number, "budget_bytes": .count, "budget_percent": .number]),
     ]).named("StorageStatus")
 

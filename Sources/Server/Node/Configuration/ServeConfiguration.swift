@@ -24,6 +24,8 @@ public struct ServeConfiguration: Sendable {
     public var bootstrap: BootstrapRecord
     /// Whether `--peer` was given, in which case its members are compared with the cluster's configuration.
     public var peersWereNamed: Bool
+    /// What gives the node its id at a first start, such as `--node-id`.
+    private let nodeIDSource: String
     /// The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
     public var listen: PeerAddress?
     /// The host to listen on if the advertised host is not an address of this machine, as behind NAT.
@@ -89,6 +91,7 @@ public struct ServeConfiguration: Sendable {
         browserRule = try flags.browserRule()
         transportOptions.addressOverrides = try flags.parsedDetours()
         peersWereNamed = !flags.peers.isEmpty
+        nodeIDSource = flags.nodeIDSource
         var record = try Self.resolveBootstrap(flags, found)
         let own = record.ownAddress
         if let own {
@@ -103,6 +106,32 @@ public struct ServeConfiguration: Sendable {
         // A sole initial member advertises its listen address, so that other nodes can join it.
         if !record.isJoining, record.members.count == 1 { record.members[0].address = record.address }
         self.bootstrap = record
+    }
+
+    /// Configures a node that neither joins nor discovers its cluster.
+    ///
+    /// With `--peer`, a directory whose node has never voted or held an entry counts as empty, so that a restart can
+    /// correct any mistake in the flags of a first start.
+    public init(startingAlone flags: ServeFlags) throws(Problem) {
+        var flags = flags
+        var found = try Self.readBootstrap(of: flags)
+        if found?.isJoining == false, !flags.peers.isEmpty, flags.advertise == nil,
+            ExistingDirectory.hasReplaceableLog(flags.dataDirectory)
+        {
+            found = nil
+        }
+        if let found { try flags.checkCertificate(against: found) } else { try flags.inferNodeIDFromCertificate() }
+        try self.init(flags: flags, bootstrap: found)
+    }
+
+    /// Explains a failure to listen at a first start, where a wrong id selects the address of another node.
+    func firstStartProblem(_ error: TransportError) -> Problem {
+        let advice =
+            """
+            \(nodeIDSource) makes this node \(nodeID), which listens at its own address in --peer. If it is another \
+            node or that address is wrong, correct the flags: --data-dir \(dataDirectory) will take the new ones
+            """
+        return Problem("\(advice). The error was: \(error)", isUsage: false, isPermanent: false)
     }
 
     /// Chooses the host for the Raft listener. If the advertised and listen ports differ, the node is behind NAT and

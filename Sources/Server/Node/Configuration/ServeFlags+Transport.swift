@@ -7,8 +7,33 @@ import TextFormats
 extension ServeFlags {
     /// Sets `nodeID` to the lowest id in the node's certificate, if `--node-id` was not given.
     public mutating func inferNodeIDFromCertificate() throws(ServeConfiguration.Problem) {
-        guard nodeID == nil, let files = try ListenerSecurity(self)?.nodeFiles else { return }
-        do throws(TLSError) { nodeID = try CertificateInfo(file: files.certificate).nodes(in: nil).min() } catch {
+        guard nodeID == nil else { return }
+        nodeID = try certifiedIDs().min()
+        isNodeIDInferred = nodeID != nil
+    }
+
+    /// What gives the node its id at a first start.
+    var nodeIDSource: String {
+        isNodeIDInferred
+            ? "the certificate in \(certificates ?? "")" : nodeID == nil ? "the lack of --node-id" : "--node-id"
+    }
+
+    /// Rejects the certificate of another node than the one that the data directory belongs to.
+    func checkCertificate(against found: BootstrapRecord) throws(Problem) {
+        let ids = try certifiedIDs()
+        guard let other = ids.min(), !ids.contains(found.nodeID) else { return }
+        throw Problem(
+            """
+            --data-dir \(dataDirectory) belongs to node \(found.nodeID), but the certificate in \(certificates ?? "") is \
+            for node \(other). Use that node's own directory, or the certificate of node \(found.nodeID)
+            """,
+            isUsage: false)
+    }
+
+    /// The node ids in the certificate, or none without `--certs`.
+    private func certifiedIDs() throws(Problem) -> [UInt64] {
+        guard let files = try ListenerSecurity(self)?.nodeFiles else { return [] }
+        do throws(TLSError) { return Array(try CertificateInfo(file: files.certificate).nodes(in: nil)) } catch {
             throw Problem(error.description, isUsage: false)
         }
     }

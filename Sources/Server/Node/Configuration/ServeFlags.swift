@@ -15,6 +15,8 @@ public struct ServeFlags: Sendable {
     public var host: String
     public var port: Int
     public var nodeID: UInt64?
+    /// Whether `nodeID` comes from the node's certificate.
+    var isNodeIDInferred = false
     public var clusterName: String?
     /// `ID=HOST:PORT` of every initial member, including this node. Empty for a single-node cluster, or if the data
     /// directory already records the members.

@@ -45,6 +45,11 @@ public struct BootstrapRecord: Hashable, Sendable {
         public var description: String
     }
 
+    /// Whether both records are of the same node of the same cluster. The first file format has no name to compare.
+    func hasIdentity(of other: BootstrapRecord) -> Bool {
+        nodeID == other.nodeID && (clusterName.isEmpty || clusterName == other.clusterName)
+    }
+
     /// Changes this node's address.
     mutating func move(to new: PeerAddress) {
         address = new

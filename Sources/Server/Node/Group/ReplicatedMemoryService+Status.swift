@@ -1,4 +1,5 @@
 import Raft
+import RaftTCP
 import Service
 import Store
 
@@ -54,6 +55,7 @@ extension ReplicatedMemoryService {
             membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
         status.clusterIdentity = view.identity
         status.health = membership.health
+        status.health.failedDials = await failedDials(explaining: status.health, of: core)
         status.webhookAttempts = context.webhooks.current
         status.storage = await context.storage.report(node.gauges, shortage: reserve.shortage)
         status.resources = ResourceLimits().report
@@ -69,6 +71,20 @@ extension ReplicatedMemoryService {
             agreedSecondsAgo: context.clock.agreementAgeNanoseconds.map { $0 / 1_000_000_000 },
             isDisputed: store.agreedTime().isDisputed)
         return status
+    }
+
+    private func failedDials(explaining health: ClusterHealth, of core: CoreStatus) async -> [ClusterHealth.FailedDial]
+    {
+        guard core.leader == nil || !health.disconnected.isEmpty else { return [] }
+        // This fails only if the transport has stopped, and then it dials no one.
+        let peers = (try? await context.transport.statistics) ?? []
+        return peers.compactMap { peer in
+            guard core.leader == nil || health.disconnected.contains(NodePair(core.nodeID, peer.node)),
+                !core.configuration.wasRemoved(peer.node), let reason = peer.dialProblem,
+                let address = peer.failedAddress
+            else { return nil }
+            return ClusterHealth.FailedDial(id: peer.node.rawValue, address: "\(address)", reason: reason)
+        }
     }
 
     func metricsText() async -> String {

@@ -69,7 +69,8 @@ extension MembershipState {
                 Progress(
                     id: $0.peer.rawValue, matchIndex: $0.match.rawValue,
                     silentMilliseconds: UInt64(max(0, $0.silentTicks)) * tickMilliseconds)
-            }, silent: core.silentMembers, stalled: core.stalledMembers,
+            }, silent: core.silentMembers, stalled: core.stalledMembers, disconnected: core.disconnectedPairs,
+            isBootstrapping: core.configuration.featureLevel == 0 && core.configuration.voters.count > 1,
             ownStall: core.stall ?? core.stalledMembers.first { $0.id == core.nodeID }?.cause, sites: sites)
     }
 }

@@ -20,6 +20,10 @@ struct MembershipState: Hashable, Sendable {
     var silent: [NodeID]?
     /// The members that respond to the leader, but are not working.
     var stalled: [StalledMember] = []
+    /// The voters that respond to the leader, but cannot connect to each other.
+    var disconnected: [NodePair] = []
+    /// Whether the first leader has yet to hear from every member, and to record their data directories.
+    var isBootstrapping = false
     /// What keeps this node from working, by its own account or the leader's.
     var ownStall: Stall?
     var sites = Sites()
@@ -66,14 +70,30 @@ struct MembershipState: Hashable, Sendable {
             !silent.contains(id) && !stalled.contains { $0.id == id && $0.cause != .apply }
         }
         func working(_ set: [NodeID]) -> Int { set.count { isWorking($0) == true } }
-        func spare(_ set: [NodeID]) -> Int { set.isEmpty ? .max : working(set) - (set.count / 2 + 1) }
+        func spare(_ set: [NodeID]) -> Int {
+            let majority = set.count / 2 + 1
+            return set.isEmpty ? .max : connectedCount(set.filter { isWorking($0) == true }, above: majority) - majority
+        }
         health.silent = silent.map(\.rawValue)
+        health.disconnected = disconnected
         guard canCommit, working(voters + configuration.outgoing) > 0 else { return health }
-        health.state = silent.isEmpty && stalled.isEmpty ? .healthy : .degraded
+        health.state = silent.isEmpty && stalled.isEmpty && disconnected.isEmpty ? .healthy : .degraded
+        if isBootstrapping, health.state == .healthy { return ClusterHealth(.unknown, voters: voters.count) }
         // During a joint change, both the old and the new voters need a majority.
         let tolerated = min(spare(voters), spare(configuration.outgoing))
         health.margin = .init(votersAlive: working(voters), failuresTolerated: max(0, tolerated))
         return health
+    }
+
+    /// Returns the size of the largest group of `nodes` in which all can reach each other, or any number up to `floor`
+    /// if no group is larger than that.
+    ///
+    /// It is not enough that one node reaches a majority, because a node with a longer log refuses to vote for it.
+    private func connectedCount(_ nodes: [NodeID], above floor: Int) -> Int {
+        let broken = disconnected.first { nodes.contains($0.lower) && nodes.contains($0.higher) }
+        guard let broken, nodes.count > floor else { return nodes.count }
+        let withoutLower = connectedCount(nodes.filter { $0 != broken.lower }, above: floor)
+        return max(withoutLower, connectedCount(nodes.filter { $0 != broken.higher }, above: max(floor, withoutLower)))
     }
 
     func view(clusterName: String, nodeID: UInt64) -> MembershipView {

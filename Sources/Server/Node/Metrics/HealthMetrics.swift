@@ -1,5 +1,6 @@
 import API
 import Foundation
+import Raft
 import Service
 import Store
 import Version
@@ -40,6 +41,11 @@ enum HealthMetrics {
         for member in status.members {
             guard let isAlive = member.isAlive else { continue }
             text.sample("mneme_cluster_member_alive", labels: node + [("member", "\(member.id)")], isAlive ? 1 : 0)
+        }
+        text.family("mneme_cluster_voters_disconnected", .gauge, "1 for each pair of voters that cannot connect.")
+        for pair in status.health.disconnected {
+            let names = "\(pair.lower.rawValue) and \(pair.higher.rawValue)"
+            text.sample("mneme_cluster_voters_disconnected", labels: node + [("pair", names)], 1)
         }
         gauge("feature_level", "The cluster's feature level, which every member supports.", Double(featureLevel))
         followers("lag_entries", "On the leader: log entries by which the follower is behind.") {

@@ -3,8 +3,8 @@ import Raft
 
 /// A node's data directory: `log/` holds the Raft log and the bootstrap record (`members`), and `store/` the database.
 ///
-/// Opening it checks that it belongs to this node and cluster. An existing bootstrap record changes only when this node
-/// gets a new address, or when the initial members' addresses are corrected before anything is replicated.
+/// Opening it checks that it belongs to this node and cluster. Until its node has voted or held an entry, flags can
+/// correct all of the bootstrap record. After that, they can only change addresses.
 struct DataDirectory {
     var storePath: String
     var logDisk: PosixDisk
@@ -13,6 +13,11 @@ struct DataDirectory {
     var storage: NodeStorage
     /// The contents of the `members` file. In a new directory it is nil until `reconcile` is called.
     private var recorded: BootstrapRecord?
+    /// Whether its node has never voted or held an entry.
+    private(set) var isUnused: Bool
+
+    /// The members with which the node was first started, or none if it joined.
+    var initialMembers: [NodeID] { recorded?.configuration.memberIDs ?? [] }
 
     struct Problem: Error, CustomStringConvertible {
         var description: String
@@ -21,15 +26,20 @@ struct DataDirectory {
     static func open(_ configuration: ServeConfiguration) throws -> DataDirectory {
         let root = configuration.dataDirectory
         let disk = try PosixDisk(path: "\(root)/log")
+        let recorded = try read(disk: disk, nodeID: configuration.nodeID)
+        // A joined node's id is in the cluster's configuration, even if its log is still empty.
+        let isUnused = try recorded?.isJoining != true && LogIdentity.isReplaceable(disk: disk)
+        if isUnused, let recorded, !recorded.hasIdentity(of: configuration.bootstrap) {
+            try LogIdentity.remove(disk: disk)
+        }
         let identity = try LogIdentity.readOrCreate(
             disk: disk, clusterID: configuration.clusterIDBytes, nodeID: NodeID(configuration.nodeID),
             random: { UInt64.random(in: .min ... .max) })
         // On a full disk, removing the preallocated (spare) log segments frees the space that the store needs to open.
         try WriteAheadLog.removeSpares(disk: disk)
-        var directory = DataDirectory(
-            storePath: "\(root)/store", logDisk: disk, identity: identity, storage: NodeStorage(configuration))
-        directory.recorded = try read(disk: disk, nodeID: configuration.nodeID)
-        return directory
+        return DataDirectory(
+            storePath: "\(root)/store", logDisk: disk, identity: identity, storage: NodeStorage(configuration),
+            recorded: recorded, isUnused: isUnused)
     }
 
     /// Reads the bootstrap record of the directory at `root`, without opening anything for writing.
@@ -102,7 +112,7 @@ struct DataDirectory {
         if let replicated {
             return try compare(wanted, replicated)
         }
-        guard recorded.isJoining || wanted.members.map(\.id) == recorded.members.map(\.id) else {
+        guard recorded.isJoining || isUnused || wanted.members.map(\.id) == recorded.members.map(\.id) else {
             throw ServeConfiguration.Problem(
                 """
                 --data-dir \(configuration.dataDirectory) was bootstrapped with nodes \(names(recorded.members)), \
@@ -111,7 +121,7 @@ struct DataDirectory {
                 """,
                 isUsage: false)
         }
-        // No configuration is replicated yet, so the addresses can still be corrected.
+        // No configuration is replicated yet, so the record can still be corrected.
         if !recorded.isJoining, wanted != recorded { try write(wanted) }
         return []
     }
@@ -138,7 +148,8 @@ struct DataDirectory {
             throw ServeConfiguration.Problem(
                 """
                 --peer lists node \(stranger.id), which was never a member of this cluster; --peer only sets the \
-                initial members. Start node \(stranger.id) with --join and this node without --peer
+                initial members. Start node \(stranger.id) with --join and this node without --peer. If this node was \
+                started alone by mistake, give it an empty --data-dir
                 """,
                 isUsage: false)
         }

@@ -29,6 +29,12 @@ public struct ExistingDirectory: Sendable {
         ["log/\(BootstrapRecord.fileName)", "log/meta", "store/CURRENT"].contains { access("\(path)/\($0)", F_OK) == 0 }
     }
 
+    /// Whether the node at `path` has never voted or held an entry. `DataDirectory` checks that again under its lock.
+    static func hasReplaceableLog(_ path: String) -> Bool {
+        // The node's start-up reports a directory that cannot be read.
+        (try? LogIdentity.isReplaceable(disk: PosixDisk(path: "\(path)/log", access: .inspect))) ?? false
+    }
+
     /// Whether a restore into `path` was interrupted.
     public static func hasUnfinishedRestore(_ path: String) -> Bool {
         RestoreStaging.interruptedRestoreMessage(path) != nil

@@ -17,7 +17,9 @@ function warnings(status) {
     status.leader_id === null && 'This node knows of no leader. Writes wait until a majority of the voters reach each other.',
     status.leader_id !== null && status.health.state !== 'healthy' && `${capitalized(status.health.summary)}.`,
     status.leader_state?.same === false && 'This node and the leader differ after the same entry.',
-    status.storage?.low && 'The disk has too little room, so new writes are refused.',
+    ...(status.health.failed_dials ?? []).map(({ id, address, reason }) =>
+      `This node cannot connect to node ${id} at ${address}: ${reason}.`),
+    status.storage?.low && !status.storage.refusal && 'The disk has too little room, so new writes are refused.',
     status.clock.disputed && 'The clocks of the nodes disagree, so nothing is removed by time.',
     ...status.storage?.problems ?? [], ...status.tls?.problems ?? [], status.keys.warning,
   ].filter(Boolean);
