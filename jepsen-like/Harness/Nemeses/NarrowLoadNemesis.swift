@@ -20,31 +20,31 @@ struct NarrowLoadNemesis: Nemesis {
         guard let proxy = bed.database.proxy else { return nil }
         try await bed.database.waitUntilAllSettled(within: .seconds(60))
         let nodes = Targets.running(bed)
-        let endpoints = nodes.map(bed.database.endpoint)
+        let targets = bed.targets(nodes)
         let value = FillerWrites.text(Self.totalBytes / (Self.writesPerNode * nodes.count), &rng)
         let step: JSONValue = ["op": "put", "space": ["ballast"], "key": "large", "value": .string(value)]
         let large = ClientRequest.post("/api/v2/write", ["steps": [step]])
         // The nodes must not rely on a speed that they measured before the links narrowed.
-        for endpoint in endpoints where await NodeConnection(endpoint).json(large) == nil { return nil }
+        for target in targets where await NodeConnection(target.endpoint).json(large) == nil { return nil }
         let links = Link.all(of: bed.database.nodes.count)
         var rule = LinkRule()
         rule.bytesPerSecond = Self.bytesPerSecond
         await proxy.set(links, rule)
         return InjectedFault(nodes: nodes, detail: bed.serving()) {
-            let evidence = await Self.run(large, on: endpoints)
+            let evidence = await Self.run(large, on: targets)
             await proxy.set(links, .open)
             return evidence
         }
     }
 
-    private static func run(_ large: ClientRequest, on endpoints: [Endpoint]) async -> JSONValue {
+    private static func run(_ large: ClientRequest, on targets: [SmallRequests.Target]) async -> JSONValue {
         let small = ClientRequest.with("PUT", "/cluster/v1/registers/ballast-small", true)
         let watchers = [
-            SmallRequests("small writes", small, on: endpoints, failedPercentMax: 5),
-            SmallRequests.readinessProbes(on: endpoints),
+            SmallRequests("small writes", small, on: targets, failedPercentMax: 5),
+            SmallRequests.readinessProbes(on: targets),
         ]
         let began = ContinuousClock.now
-        let writes = repeatElement(endpoints, count: writesPerNode).joined().map { endpoint in
+        let writes = repeatElement(targets.map(\.endpoint), count: writesPerNode).joined().map { endpoint in
             Task { await NodeConnection(endpoint).json(large, within: .seconds(70)) }
         }
         var failed = 0

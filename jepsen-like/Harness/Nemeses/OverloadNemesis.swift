@@ -19,28 +19,30 @@ struct OverloadNemesis: Nemesis {
 
     func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodes = Targets.running(bed)
-        let endpoints = nodes.map(bed.database.endpoint)
+        let targets = bed.targets(nodes)
         let namespace = "import-\(bed.uniqueNumber())"
         let size = Self.bulkSize(nodeCount: nodes.count)
         let requests = (0..<Self.memoryCount / size).map { Self.bulkStore(namespace, client: $0, size: size, &rng) }
         let lease = "/api/v2/leases/\(namespace)"
-        guard let first = endpoints.first,
+        guard let first = targets.first?.endpoint,
             let token = await NodeConnection(first).json(.post(lease, ["ttl_secs": 10]).by("importer"))?["token"]
         else { return nil }
         let renewal = ClientRequest.post(lease + "/renew", ["token": token]).by("importer")
         return InjectedFault(nodes: nodes, detail: bed.serving()) {
-            await Self.run(requests, into: namespace, beside: renewal, on: endpoints)
+            await Self.run(requests, into: namespace, beside: renewal, on: targets)
         }
     }
 
     private static func run(
-        _ requests: [ClientRequest], into namespace: String, beside renewal: ClientRequest, on endpoints: [Endpoint]
+        _ requests: [ClientRequest], into namespace: String, beside renewal: ClientRequest,
+        on targets: [SmallRequests.Target]
     ) async -> JSONValue {
+        let endpoints = targets.map(\.endpoint)
         let read = ClientRequest(method: "GET", target: "/api/v1/memories?namespace=none&limit=1")
         let watchers = [
-            SmallRequests("small reads", read, on: endpoints, failedPercentMax: 1),
-            SmallRequests.readinessProbes(on: endpoints),
-            SmallRequests("lease renewals", renewal, on: [endpoints[0]]),
+            SmallRequests("small reads", read, on: targets, failedPercentMax: 1),
+            SmallRequests.readinessProbes(on: targets),
+            SmallRequests("lease renewals", renewal, on: [targets[0]]),
         ]
         let began = ContinuousClock.now
         let stores = requests.enumerated().map { number, request in
