@@ -36,6 +36,17 @@ import Testing
         try await small.value.end()
     }
 
+    @Test func `a detached turn keeps its room after its request has ended`() async throws {
+        let turn = try await enter(kibibytes: 200)
+        let detached = try #require(turn.detach())
+        let next = try await enqueue(kibibytes: 200)
+        turn.end()
+        #expect(turn.detach() == nil)
+        #expect(queue.waitingCount == 1)
+        detached.end(appliedAt: .now)
+        try await next.value.end()
+    }
+
     @Test(arguments: [(1, 8), (1_000, 4), (2_000, 2), (60_000, 1), (nil, 1)] as [(Int?, Int)])
     func `the share is what the latest applied write completes in a second, and at most doubles`(
         milliseconds: Int?, admitted: Int

@@ -6,7 +6,7 @@ import Synchronization
 /// instead, where they delay nothing else and can still be refused without effect.
 ///
 /// The share is what the cluster completes in a second, by the time that the latest write took from admission to apply.
-/// That time includes links, syncs, apply and the writes of other nodes.
+/// That time includes links, syncs, the writes of other nodes, and apply on the slowest working voter.
 public final class WriteQueue: Sendable {
     private struct Waiter {
         var ticket: UInt64

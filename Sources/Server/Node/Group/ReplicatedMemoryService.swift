@@ -95,7 +95,7 @@ final class ReplicatedMemoryService: MemoryService {
             let result = await propose(command, timeoutNanoseconds: remaining)
             switch result {
             case .applied(let index, let outcome):
-                turn?.end(appliedAt: .now)
+                if let turn { end(turn, appliedAt: index) }
                 return Committed(outcome: try decode(outcome), index: index.rawValue)
             case .unknown:
                 if let turn { keepRoom(of: turn) }
