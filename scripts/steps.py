@@ -114,6 +114,10 @@ STEPS = [
     Step(
         "small-disks-full", "unshare --mount python3 Tests/Integration/Recovery/full_disks.py", Load.EXCLUSIVE,
         requires=NAMESPACES),
+    Step(
+        "sqlite-versions", "python3 -B Tests/Integration/Recovery/sqlite_versions.py .build/release/mneme",
+        requires=MICROMAMBA),
+    Step("first-start", "python3 -B Tests/Integration/Recovery/first_start.py .build/release/mneme $(date +%s)"),
     Step("sabotage", f"scripts/packages debian etcd-server && {HARNESS} sabotage"),
     Step("chaos-tls", f"{HARNESS} run --tls --seconds 10"),
     Step("chaos-namespaces", f"{HARNESS} run --namespaces --seconds 10", requires=NAMESPACES),

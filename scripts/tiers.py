@@ -40,6 +40,9 @@ SCRIPTS = {
     "faults": ("push", 'jepsen-like/short-run "$MNEME_BUILD"'),
     "shims": ("push", "jepsen-like/Shims/tests/run"),
     "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
+    "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
+    "large-lists": ("push", 'python3 Tests/Integration/Recovery/large_lists.py "$MNEME_EXECUTABLE"'),
+    "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (
         "release", "scripts/python-environment && .build/python/bin/pytest --quiet " + " ".join(ADAPTER_FILES)),
     "other-stores": (

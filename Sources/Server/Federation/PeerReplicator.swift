@@ -174,7 +174,6 @@ struct PeerReplicator: Sendable {
             if let copy = progress.copy, copy.stage == .archived, work.copy?.stage == .memories {
                 deadLetters += try await progress.planner.repairAllTitles(asChange: copy.through)
             }
-            deadLetters = try await progress.planner.withoutErasedText(deadLetters)
             if !work.items.isEmpty { health.succeeded(address) }
             if case .deadLetters(let changes) = work.step {
                 let resolved = Set(changes).subtracting(deadLetters.map(\.change)).sorted()

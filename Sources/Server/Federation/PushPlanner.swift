@@ -46,12 +46,6 @@ package struct PushPlanner: Sendable {
     /// The nanoseconds until the first postponed row is due, or nil if no row is postponed.
     package var postponedWait: Int64? { postponed.map(remainingDelay).min() }
 
-    /// Removes erased text from rejections before they reach the Raft log, which the erasure may have scrubbed already.
-    func withoutErasedText(_ deadLetters: [DeadLetter]) async throws(PeerFailure) -> [DeadLetter] {
-        guard !deadLetters.isEmpty else { return [] }
-        return try await peer.read { (reader) throws(StoreError) in try reader.withoutErasedText(deadLetters) }
-    }
-
     /// Sends the items, and the postponed rows that are due.
     /// - Returns: Dead letters for the items that the peer rejected.
     package mutating func send(_ page: [PushItem]) async throws(PeerFailure) -> [DeadLetter] {

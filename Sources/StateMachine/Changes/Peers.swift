@@ -131,8 +131,8 @@ extension Database {
 }
 
 extension ApplyContext {
-    /// Removes text that was erased after the rejection was proposed. This log entry holds that text, so the erasure is
-    /// recorded again, and the nodes scrub their files once more.
+    /// Removes text that was erased after the rejection was proposed, which only a leader of 0.5.0 or earlier does. This
+    /// log entry holds that text, so the erasure is recorded again, and the nodes scrub their files once more.
     fileprivate func erasingLateText(of item: DeadLetter) throws(StoreError) -> DeadLetter {
         guard meta.has(.historyFixes) else { return item }
         let cleaned = try database.withoutErasedText(item)
@@ -143,9 +143,15 @@ extension ApplyContext {
     }
 }
 
+extension DeadLetter {
+    /// Whether the reason has a peer's response, which may quote the item.
+    package var isRejection: Bool { reason.utf8.starts(with: DeadLetter.rejectionPrefix.utf8) }
+}
+
 extension Database {
+    /// Keeps only the status of a rejection whose item was erased meanwhile.
     package func withoutErasedText(_ item: DeadLetter) throws(StoreError) -> DeadLetter {
-        guard item.reason.utf8.starts(with: DeadLetter.rejectionPrefix.utf8) else { return item }
+        guard item.isRejection else { return item }
         let isErased = try row(
             """
             SELECT 1 FROM erasures WHERE id = ?1

@@ -89,6 +89,61 @@ public enum CommandCodec {
     /// Decodes a log entry's command. Only the canonical encoding, as `encode` produces it, is accepted.
     public static func decode(_ bytes: [UInt8]) throws(CodecError) -> CommandEnvelope {
         var reader = ByteReader(bytes)
+        let header = try header(&reader)
+        let found = header.version
+        let kindOffset = reader.offset
+        let kindByte = try reader.byte("command type")
+        guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
+            found >= withCaller || BaselineVersions.canEncode(found, level: decoder.featureLevel)
+        else {
+            throw CodecError(
+                message: "command type \(kindByte) of version \(found) is unknown to this build", offset: kindOffset)
+        }
+        let command = try decoder.read(&reader)
+        if case .forget(let forget) = command, !forget.hasCondition, header.options?.tags.isEmpty ?? true {
+            throw reader.failure("forget: no condition")
+        }
+        try reader.finish()
+        var envelope = CommandEnvelope(
+            timeNanoseconds: header.time, idempotency: header.idempotency, command: command, vectors: header.vectors,
+            caller: header.caller)
+        envelope.options = header.options
+        envelope.credential = header.credential
+        envelope.leases = header.leases
+        // Each command has one canonical encoding, so that equal commands have equal bytes.
+        guard version(of: envelope) == found else {
+            throw CodecError(
+                message: "command version \(found) is not the canonical version for this command", offset: 0)
+        }
+        return envelope
+    }
+
+    /// Returns whether an encoded command can make the nodes scrub their files. It does not decode the command's body.
+    @Sendable public static func mayErase(_ bytes: [UInt8]) -> Bool {
+        var reader = ByteReader(bytes)
+        do {
+            _ = try header(&reader)
+            let numbers = [EraseCommand.number, EraseRecordsCommand.number, MoveStepCommand.number]
+            return numbers.contains(try reader.byte("command type"))
+        } catch {
+            // Apply reports a command that cannot be decoded.
+            return true
+        }
+    }
+
+    /// The fields before a command's number.
+    private struct Header {
+        var version: UInt8
+        var time: Int64
+        var idempotency: Idempotency?
+        var vectors: TextVectors?
+        var caller: String?
+        var credential: Credential?
+        var options: CommandOptions?
+        var leases: [LeaseCondition]
+    }
+
+    private static func header(_ reader: inout ByteReader) throws(CodecError) -> Header {
         let found = try reader.byte("command version")
         guard (BaselineVersions.first...version).contains(found) else {
             throw CodecError(
@@ -122,29 +177,8 @@ public enum CommandCodec {
         if found > withLease {
             leases = try reader.bodies("leases", countMax: CommandLimits.leasesMax, as: LeaseCondition.self)
         }
-        let kindOffset = reader.offset
-        let kindByte = try reader.byte("command type")
-        guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
-            found >= withCaller || BaselineVersions.canEncode(found, level: decoder.featureLevel)
-        else {
-            throw CodecError(
-                message: "command type \(kindByte) of version \(found) is unknown to this build", offset: kindOffset)
-        }
-        let command = try decoder.read(&reader)
-        if case .forget(let forget) = command, !forget.hasCondition, options?.tags.isEmpty ?? true {
-            throw reader.failure("forget: no condition")
-        }
-        try reader.finish()
-        var envelope = CommandEnvelope(
-            timeNanoseconds: time, idempotency: idempotency, command: command, vectors: vectors, caller: caller)
-        envelope.options = options
-        envelope.credential = credential
-        envelope.leases = leases
-        // Each command has one canonical encoding, so that equal commands have equal bytes.
-        guard version(of: envelope) == found else {
-            throw CodecError(
-                message: "command version \(found) is not the canonical version for this command", offset: 0)
-        }
-        return envelope
+        return Header(
+            version: found, time: time, idempotency: idempotency, vectors: vectors, caller: caller,
+            credential: credential, options: options, leases: leases)
     }
 }

@@ -78,11 +78,13 @@ final class ReplicatedMemoryService: MemoryService {
         let cost = try reserve.admit(envelope, commandBytes: command.count)
         defer { reserve.release(cost) }
         let left = Int(((end - .now) / .milliseconds(1)).rounded(.up))
-        return try await commit(command, timeoutMilliseconds: max(0, left), in: turn)
+        let derived = envelope.command.isDerivedFromText ? envelope : nil
+        return try await commit(command, derived: derived, timeoutMilliseconds: max(0, left), in: turn)
     }
 
+    /// - Parameter derived: The command again, if it holds anything that was computed from a stored text.
     private func commit(
-        _ command: [UInt8], timeoutMilliseconds: Int, in turn: WriteTurn?
+        _ command: [UInt8], derived: CommandEnvelope?, timeoutMilliseconds: Int, in turn: WriteTurn?
     ) async throws(ServiceError) -> Committed {
         // A second more for each MiB lets a large write cross a slow link. A retry would have to cross it again.
         let extraSeconds = command.count > NodeOptions.ordinaryCommandBytesMax ? command.count >> 20 : 0
@@ -92,7 +94,10 @@ final class ReplicatedMemoryService: MemoryService {
         while true {
             let now = context.clock.monotonicNanoseconds()
             let remaining = deadline > now ? deadline - now : 0
-            let result = await propose(command, timeoutNanoseconds: remaining)
+            let result =
+                if let derived { try await proposeBeforeErasure(derived, timeoutNanoseconds: remaining) } else {
+                    await propose(command, timeoutNanoseconds: remaining)
+                }
             switch result {
             case .applied(let index, let outcome):
                 if let turn { end(turn, appliedAt: index) }
@@ -116,10 +121,9 @@ final class ReplicatedMemoryService: MemoryService {
                     throw .overloaded(reason: diskFullReason())
                 }
                 for _ in 0..<5 { await pause() }
-            case .refused(.changeUnderWay), .refused(.invalidChange), .refused(.notCaughtUp),
-                .refused(.quorumUnreachable), .refused(.leasesOff):
+            case .refused(.invalidChange), .refused(.notCaughtUp), .refused(.quorumUnreachable), .refused(.leasesOff):
                 throw .unavailable(reason: "the cluster refused the write for an unexpected reason")
-            case .refused(.noLeader), .refused(.notLeader), .refused(.transferring):
+            case .refused(.noLeader), .refused(.notLeader), .refused(.transferring), .refused(.changeUnderWay):
                 // A cancelled task does not sleep, so further retries would busy-loop.
                 guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
                     throw .unavailable(reason: noLeaderReason())

@@ -12,7 +12,8 @@ import Store
 ///
 /// The leader computes the vectors at low priority and proposes them, and every replica stores them. A memory's text
 /// may change while its vector is computed. The command therefore identifies the text that was embedded, and the state
-/// machine ignores the vector if the row's text differs.
+/// machine ignores the vector if the row's text differs. `proposeBeforeErasure` keeps that of an erased text out of the
+/// log.
 struct EmbeddingBacklog: Sendable {
     private typealias Texts = (row: Int64, id: String, texts: [String])
 

@@ -6,9 +6,9 @@ public struct SetPassagesCommand: PassagesCommand {
     /// The passage vectors of one memory.
     public struct Item: CommandBody {
         /// The memory's id.
-        var id: String
+        package var id: String
         /// The digest of the whole text that the vectors were computed from.
-        var text: TextDigest
+        package var text: TextDigest
         var passages: PassageVectors
 
         /// - Parameter vectors: of equal length, one for each of `Passages.embeddedTexts`.

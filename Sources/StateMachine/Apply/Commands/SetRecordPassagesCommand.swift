@@ -6,7 +6,7 @@ public struct SetRecordPassagesCommand: PassagesCommand {
 
     /// The passage vectors of one record.
     public struct Item: CommandBody {
-        var version: Int64
+        package var version: Int64
         var passages: PassageVectors
 
         /// - Parameter vectors: of equal length, one for each of `Passages.untitledTexts`.

@@ -1,12 +1,6 @@
 // Reads what federation records about peers, and about the changes that they merge.
 
 extension StoreReader {
-    /// Keeps only the status of each rejection whose item was erased meanwhile, since the body may quote that item.
-    public func withoutErasedText(_ items: [DeadLetter]) throws(StoreError) -> [DeadLetter] {
-        guard database.has(.history) else { return items }
-        return try items.map(database.withoutErasedText)
-    }
-
     /// Returns the peer's rows that would change this store, or that show that the peer needs a correction.
     /// - Parameter now: the reader's current time as RFC 3339 text.
     public func rowsToMerge(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {

@@ -1,0 +1,32 @@
+import Raft
+import Service
+import Store
+
+/// Keeps work in flight from storing what an erasure has removed.
+///
+/// **Invariant: whatever is computed from a stored text enters the log before the erasure of that text, or never.** Each
+/// node scrubs its log through the erasure, so nothing of the text remains once the erasure is complete.
+///
+/// A job may hold a text for minutes, while a model embeds it or a peer rejects it. Two checks cover that time without
+/// a gap. A snapshot shows which texts are gone at its index, and the leader refuses the entry if its log has an
+/// erasure after that index. `Command.isDerivedFromText` selects the commands, so no job has to know about this.
+extension ReplicatedMemoryService {
+    func proposeBeforeErasure(
+        _ envelope: CommandEnvelope, timeoutNanoseconds: UInt64
+    ) async throws(ServiceError) -> ProposalResult {
+        // The leader checks the entries of the open transaction, so this read needs no commit.
+        var context = ReadContext()
+        context.skipsOpenTransaction = true
+        let (command, basis) = try await read(context, in: nil) { (reader) throws(StoreError) in
+            (try reader.withoutRemovedTexts(envelope.command), reader.appliedIndex)
+        }
+        var checked = envelope
+        checked.command = command
+        return await withCheckedContinuation { continuation in
+            node.propose(
+                CommandCodec.encode(checked), basedOn: LogIndex(basis), unless: CommandCodec.mayErase,
+                timeoutNanoseconds: timeoutNanoseconds
+            ) { continuation.resume(returning: $0) }
+        }
+    }
+}
