@@ -9,11 +9,11 @@ import Testing
     private static let conditional: [UInt8] = [1, 2, 3]
     private static let second: UInt64 = 1_000_000_000
 
-    private let cluster: SimulatedListCluster
+    private let cluster: ListCluster
     private let leader: NodeID
 
     init() throws {
-        cluster = try SimulatedListCluster(seed: 1)
+        cluster = try ListCluster(seed: 1)
         leader = try #require(cluster.runUntilLeader())
         cluster.run(forNanoseconds: Self.second)
     }

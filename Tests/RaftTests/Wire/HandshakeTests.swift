@@ -63,7 +63,7 @@ struct HandshakeTests {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
         bytes[9] = 1
         for length in 11...bytes.count {
-            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 8)) {
+            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 9)) {
                 try HandshakeTests.decode(Array(bytes[..<length]) + [1, 2, 3])
             }
         }
@@ -72,12 +72,12 @@ struct HandshakeTests {
     @Test("the bytes of a hello are those of the documented format")
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
-        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [8, 0, 3, 0] + HandshakeTests.cluster
+        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [9, 0, 3, 0] + HandshakeTests.cluster
         let fields: [[UInt8]] = [[1], zeros, [2], zeros, [77], zeros, [17, 0], Array("host.example:7001".utf8)]
         let tail = Array(fields.joined())
         let run = [5] + zeros + [6] + zeros
         let claim: [UInt8] = [8, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]
-        let expected: [UInt8] = head + tail + run + claim
+        let expected: [UInt8] = head + tail + run + claim + [0, 0, 0, 0]
         #expect(ControlFrame.hello(HandshakeTests.hello).encode() == expected)
     }
 
@@ -106,28 +106,28 @@ struct HandshakeTests {
     @Test("a later build may append fields to its hello, and the newest common version is used")
     func laterVersion() throws {
         var later = HandshakeTests.hello
-        later.versions = 2...9
+        later.versions = 2...10
         let bytes = ControlFrame.hello(later).encode()
         #expect(try HandshakeTests.decode(bytes + [1, 2, 3]) == .hello(later))
         #expect(later.commonVersion(2...2) == 2)
         #expect(later.commonVersion(1...5) == 5)
-        #expect(later.commonVersion(9...12) == 9)
-        #expect(later.commonVersion(10...12) == nil)
-        later.versions = 3...9
-        #expect(later.commonVersion(Hello.protocolVersions) == 8)
-        later.versions = 9...9
+        #expect(later.commonVersion(10...12) == 10)
+        #expect(later.commonVersion(11...12) == nil)
+        later.versions = 3...10
+        #expect(later.commonVersion(Hello.protocolVersions) == 9)
+        later.versions = 10...10
         #expect(later.commonVersion(Hello.protocolVersions) == nil)
     }
 
     @Test("an inverted version range and an oversized or non-UTF-8 address are errors that name the field")
     func badFields() {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
-        bytes[11] = 9
-        #expect(throws: WireError.invalidValue(field: "hello.protocolVersionMin", value: 9)) {
+        bytes[11] = 10
+        #expect(throws: WireError.invalidValue(field: "hello.protocolVersionMin", value: 10)) {
             try HandshakeTests.decode(bytes)
         }
         bytes = ControlFrame.hello(HandshakeTests.hello).encode()
-        bytes[bytes.count - 33] = 0xFF
+        bytes[bytes.count - 37] = 0xFF
         #expect(throws: WireError.invalidValue(field: "hello.address", value: 17)) { try HandshakeTests.decode(bytes) }
         bytes = ControlFrame.hello(HandshakeTests.hello).encode()
         bytes.replaceSubrange(53..<55, with: [0x2D, 1])

@@ -35,7 +35,7 @@ struct MessageCodecTests {
                 VoteRequest(last: LogPosition(index: LogIndex(5), term: Term(0x0607)), isTransfer: true)))
         let zeros = [UInt8](repeating: 0, count: 7)
         let six = Array(zeros.dropLast())
-        let header: [[UInt8]] = [[3, 7], [1], zeros, [3, 2], six, [4], zeros, [8, 9], six]
+        let header: [[UInt8]] = [[3, 8], [1], zeros, [3, 2], six, [4], zeros, [8, 9], six]
         let body: [[UInt8]] = [[5], zeros, [7, 6], six, [1]]
         let expected = Array((header + body).joined())
         #expect(try MessageCodec.encode(message) == expected)

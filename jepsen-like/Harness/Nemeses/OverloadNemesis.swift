@@ -11,7 +11,7 @@ struct OverloadNemesis: Nemesis {
     let holdMilliseconds = 0...0
     private static let memoryCount = 32_000
 
-    /// A read can wait behind one bulk store from each node, and here all nodes share the cores that apply them. With
+    /// A read can wait behind several bulk stores, and here all nodes share the cores that apply them. With
     /// five nodes on two slow cores, stores of 1,000 would outlast the read's timeout ("Large writes" in limits.md).
     private static func bulkSize(nodeCount: Int) -> Int { nodeCount <= 3 ? 1_000 : 400 }
 

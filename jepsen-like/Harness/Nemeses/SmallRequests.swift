@@ -79,6 +79,6 @@ struct SmallRequests: Sendable {
 
 extension TestBed {
     func targets(_ nodes: [Int]) -> [SmallRequests.Target] {
-        nodes.map { (database.name(of: $0), database.endpoint($0)) }
+        nodes.map { (database.name(of: $0), database.endpoint(of: $0)) }
     }
 }
