@@ -50,6 +50,20 @@ import Testing
         #expect(try checked(rejected) == progress(["erased": "400", "kept": "400: text"]))
     }
 
+    @Test func `a correction inherits tags and details in apply, so that its entry holds neither`() throws {
+        let metadata = #"{"agent_id":"ada","note":"secret"}"#
+        try test.apply(.store(storing("old", tags: ["private"], metadata: metadata)))
+        let sent = storing("new", tags: ["private"], metadata: metadata)
+        var correction = CorrectCommand(id: "old", store: sent, caller: "ada")
+        correction.inherit(tags: true, details: true)
+        let entry = String(decoding: CommandCodec.encode(envelope(.correct(correction))), as: UTF8.self)
+        #expect(!entry.contains("secret"))
+        #expect(!entry.contains("private"))
+        try test.apply(.correct(correction))
+        #expect(try test.memory("new")?.tags == ["private"])
+        #expect(try test.memory("new")?.metadata == metadata)
+    }
+
     @Test func `an erasure is recognized whatever precedes it in its entry`() {
         var erasure = envelope(.erase(EraseCommand(id: "kept")), key: "key")
         #expect(CommandCodec.mayErase(CommandCodec.encode(erasure)))

@@ -33,7 +33,8 @@ public enum FeatureLevel {
     public static let facts: UInt16 = 14
     /// Level 15 corrects how rows from peers and imports are merged. `ApplyRule` lists its rules.
     public static let mergeFixes: UInt16 = 15
-    /// Level 16 makes apply read JSON without SQLite, whose results differ between its versions.
+    /// Level 16 makes apply read JSON without SQLite, whose results differ between its versions. It also lets apply copy
+    /// the fields that a correction inherits.
     public static let portableJSON: UInt16 = 16
     /// The highest level that this build supports.
     public static let max = portableJSON

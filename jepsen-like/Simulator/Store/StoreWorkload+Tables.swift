@@ -67,7 +67,13 @@ extension StoreWorkload {
         switch random.next(below: 13) {
         case 11...:
             return .remember(RememberCommand(store: store(), caller: random.pick(Self.callers), pendingID: id()))
-        case 8...: return .correct(CorrectCommand(id: id(), store: store(), caller: random.pick(Self.callers)))
+        case 8...:
+            var correction = CorrectCommand(id: id(), store: store(), caller: random.pick(Self.callers))
+            // Only workloads of the highest level include a fleet.
+            if includesFleet {
+                correction.inherit(tags: random.next(below: 2) == 0, details: random.next(below: 2) == 0)
+            }
+            return .correct(correction)
         case 0:
             var limits = RetentionCommand()
             limits.historySeconds = Int64(random.next(below: 2_000))

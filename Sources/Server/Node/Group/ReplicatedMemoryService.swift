@@ -126,7 +126,8 @@ final class ReplicatedMemoryService: MemoryService {
             case .refused(.noLeader), .refused(.notLeader), .refused(.transferring), .refused(.changeUnderWay):
                 // A cancelled task does not sleep, so further retries would busy-loop.
                 guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
-                    throw .unavailable(reason: noLeaderReason())
+                    let isErasing = result == .refused(.changeUnderWay)
+                    throw .unavailable(reason: isErasing ? "an erasure is being applied" : noLeaderReason())
                 }
                 await pause()
             }

@@ -76,9 +76,11 @@ extension MemoryOperations {
             (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
         }
         if correction.tier == .long, store.expiresAt == nil { commandOptions.explicitExpiryIDs = [store.id] }
-        let committed = try await submit(
-            .correct(CorrectCommand(id: target.id, store: store, caller: agentID)), caller, at: now,
-            commandOptions: commandOptions)
+        var command = CorrectCommand(id: target.id, store: store, caller: agentID)
+        if service.featureLevel() >= FeatureLevel.portableJSON {
+            command.inherit(tags: correction.tags == nil, details: correction.metadata == nil)
+        }
+        let committed = try await submit(.correct(command), caller, at: now, commandOptions: commandOptions)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
         // The prefix of a retry may match a newer memory, about which there is nothing to advise.
         if target.subject == nil, try await successor(of: old, caller.afterBarrier) == nil {

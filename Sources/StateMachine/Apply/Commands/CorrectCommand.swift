@@ -14,6 +14,10 @@ public struct CorrectCommand: CommandDefinition {
     /// The correction. Its namespace is ignored.
     public var store: StoreCommand
     public var caller: String
+    /// Whether apply gives the correction the tags of the old memory, from feature level 16 on.
+    public private(set) var inheritsTags = false
+    /// The same for the members of its metadata that the caller has set (`FactDetails`).
+    public private(set) var inheritsDetails = false
 
     public init(id: String, store: StoreCommand, caller: String) {
         self.id = id
@@ -21,16 +25,48 @@ public struct CorrectCommand: CommandDefinition {
         self.caller = caller
     }
 
+    var requiredLevel: UInt16 { inheritsTags || inheritsDetails ? FeatureLevel.portableJSON : Self.featureLevel }
+
+    /// Removes what the correction has copied from the old memory, and has apply copy it instead. The entry then holds
+    /// nothing of that memory, which may be erased before the entry reaches the log.
+    public mutating func inherit(tags: Bool, details: Bool) {
+        inheritsTags = tags
+        inheritsDetails = details
+        if tags { store.tags = [] }
+        guard details, var metadata = MetadataFields.object(store.metadata) else { return }
+        for member in FactDetails(metadata: metadata, tags: []).metadata.members { metadata[member.key] = nil }
+        store.metadata = metadata.text
+    }
+
+    /// Returns the correction with the fields that it inherits.
+    fileprivate func completed(correcting old: Memory) -> StoreCommand {
+        var sent = store
+        sent.namespace = old.namespace
+        if inheritsTags { sent.tags = old.tags }
+        guard inheritsDetails else { return sent }
+        var metadata = MetadataFields.object(store.metadata) ?? JSONObject()
+        for member in FactDetails(old).metadata.members { metadata[member.key] = member.value }
+        sent.metadata = metadata.text
+        return sent
+    }
+
     package func write(to writer: inout ByteWriter) {
         writer.text(id)
         store.write(to: &writer)
         writer.text(caller)
+        // Earlier levels end here.
+        if inheritsTags || inheritsDetails { writer.byte((inheritsTags ? 1 : 0) | (inheritsDetails ? 2 : 0)) }
     }
 
     package init(from reader: inout ByteReader) throws(CodecError) {
         id = try reader.text("id")
         store = try StoreCommand(from: &reader)
         caller = try reader.text("caller")
+        guard reader.remaining > 0 else { return }
+        let flags = try reader.byte("inherited fields")
+        guard (1...3).contains(flags) else { throw reader.failure("inherited fields: \(flags) is unknown") }
+        inheritsTags = flags & 1 != 0
+        inheritsDetails = flags & 2 != 0
     }
 
     /// - Returns: `updated` with the new memory, `queued`, or a refusal.
@@ -40,11 +76,10 @@ public struct CorrectCommand: CommandDefinition {
 extension ApplyContext {
     fileprivate func correct(_ command: CorrectCommand) throws(StoreError) -> Outcome {
         entry.caller = command.caller
-        var sent = command.store
-        guard let old = try visibleMemory(id: command.id)?.memory, try !isExpired(old, at: sent.at) else {
+        guard let old = try visibleMemory(id: command.id)?.memory, try !isExpired(old, at: command.store.at) else {
             return .notFound
         }
-        sent.namespace = old.namespace
+        let sent = command.completed(correcting: old)
         let titled = try withFreeTitle(sent)
         let decision =
             try meta.has(.historyFixes)
