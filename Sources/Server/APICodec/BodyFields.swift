@@ -7,33 +7,32 @@ import Operations
 // Parsing failures (415, 413, 400, 422) are plain text and identify a field by its path.
 /// Parses the body of a JSON route.
 public enum JSONBody {
-    /// For a body above the ordinary size. The longest valid list has the labels of a record, and the most elements are
-    /// the numbers of a write's vectors. Beyond that, a body could take twenty times its size before it is refused.
-    private static let largeBodyLimits = JSONValue.ElementLimits(
-        perArray: RecordLimits.nameBytesMax, total: RecordLimits.writeBytesMax / 4 + (1 << 20))
+    /// The longest list that a body of the ordinary size can hold. No route needs a longer one.
+    private static let listItemsMax = APIRequest.bodyBytesMax / 2
 
     /// Checks the content type and size of the request body, and parses it.
     /// - Parameter hint: Advice to include in the error for an oversized body.
+    /// - Parameter itemsMax: The most items that a valid body can have (`JSONValue.ElementLimits`).
     public static func json(
-        _ request: APIRequest, hint: String? = nil, verbatim: JSONValue.Verbatim? = nil
+        _ request: APIRequest, hint: String? = nil, verbatim: JSONValue.Verbatim? = nil, itemsMax: Int = .max
     ) throws(APIFailure) -> JSONValue {
         let bytesMax = request.bodyBytesMax
         guard isJSON(contentType: request.headers["content-type"]) else { throw .contentType }
         if request.bodyExceedsLimit || request.body.count > bytesMax {
             throw .bodyTooLarge(bytesMax: bytesMax, hint: hint)
         }
-        let limits = request.body.count > APIRequest.bodyBytesMax ? largeBodyLimits : .none
+        let limits = JSONValue.ElementLimits(perContainer: listItemsMax, total: itemsMax)
         do throws(JSONValue.LimitedParseError) {
             return try JSONValue.parse(WrittenText.utf8(request.body), verbatim: verbatim, within: limits)
         } catch {
             switch error {
             case .syntax(let error): throw .syntax(error)
-            case .arrayTooLong(let key):
+            case .containerTooLong(let key):
                 let name = key.map(Validation.shortened) ?? "the body"
                 let vectors = name.hasPrefix("vector") ? "; a vector has 1 to \(RecordLimits.dimensionMax) numbers" : ""
-                throw APIFailure(response: .text(400, "\(name) has more than \(limits.perArray) items\(vectors)"))
+                throw APIFailure(response: .text(400, "\(name) has more than \(listItemsMax) items\(vectors)"))
             case .tooManyElements:
-                let message = "the body's lists have more than \(limits.total) items together; send fewer at once"
+                let message = "the body has more numbers and fields than a valid request can; send fewer at once"
                 throw APIFailure(response: .text(413, message))
             }
         }

@@ -6,6 +6,9 @@ import Operations
 /// The fields of one object in a request on records. An unknown field is refused, and every failure is a JSON error
 /// that names the field by its path.
 public struct RecordFields {
+    /// The numbers of the largest write's vectors, and a million for its other fields.
+    private static let itemsMax = RecordLimits.writeBytesMax / 4 + 1_000_000
+
     private let object: JSONObject
     /// The path of the object, such as `steps[3]`, or empty for the body.
     private let location: String
@@ -15,7 +18,8 @@ public struct RecordFields {
     public init(_ request: APIRequest, verbatim: String? = nil) throws(APIFailure) {
         let body: JSONValue
         do {
-            body = try JSONBody.json(request, verbatim: verbatim.map { .init(key: $0, depth: 2) })
+            let kept = verbatim.map { JSONValue.Verbatim(key: $0, depth: 2) }
+            body = try JSONBody.json(request, verbatim: kept, itemsMax: Self.itemsMax)
         } catch {
             let status = error.response.status
             throw .error(status == 422 ? 400 : status, String(decoding: error.response.body, as: UTF8.self))

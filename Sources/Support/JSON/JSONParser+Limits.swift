@@ -1,15 +1,16 @@
 // Refuses a document before its values are built. A value takes about twenty times the memory of the text `0,`.
 
 extension JSONValue {
-    /// How many array elements the parser builds at most. Members that are kept verbatim do not count.
+    /// How many items the parser builds at most, in one array or object and in all. A member of an object counts four
+    /// times in the total, because it takes that much more memory. The contents of a verbatim member do not count.
     package struct ElementLimits: Sendable {
-        package var perArray: Int
+        package var perContainer: Int
         package var total: Int
 
-        package static let none = ElementLimits(perArray: .max, total: .max)
+        package static let none = ElementLimits(perContainer: .max, total: .max)
 
-        package init(perArray: Int, total: Int) {
-            self.perArray = perArray
+        package init(perContainer: Int, total: Int) {
+            self.perContainer = perContainer
             self.total = total
         }
     }
@@ -17,8 +18,8 @@ extension JSONValue {
     /// Why a document was not parsed. `JSONError` has no such case, because programs switch over its kinds.
     package enum LimitedParseError: Error {
         case syntax(JSONError)
-        /// - Parameter key: The innermost member that holds the array, if any.
-        case arrayTooLong(key: String?)
+        /// - Parameter key: The innermost member that holds the array or object, if any.
+        case containerTooLong(key: String?)
         case tooManyElements
     }
 

@@ -134,6 +134,13 @@ struct JSONParser {
         }
     }
 
+    private mutating func countItem(after count: Int, weight: Int) throws(Failure) {
+        limits.total -= weight
+        guard count >= limits.perContainer || limits.total < 0 else { return }
+        exceededLimit = limits.total < 0 ? .tooManyElements : .containerTooLong(key: nil)
+        throw Failure(kind: .trailingCharacters, offset: offset)
+    }
+
     private mutating func array(depth: Int) throws(Failure) -> JSONValue {
         guard depth < depthMax else { throw Failure(kind: .tooDeep(depthMax: depthMax), offset: offset) }
         offset += 1
@@ -143,11 +150,7 @@ struct JSONParser {
             return .array(elements)
         }
         while true {
-            guard elements.count < limits.perArray, limits.total > 0 else {
-                exceededLimit = limits.total > 0 ? .arrayTooLong(key: nil) : .tooManyElements
-                throw Failure(kind: .trailingCharacters, offset: offset)
-            }
-            limits.total -= 1
+            try countItem(after: elements.count, weight: 1)
             elements.append(try value(depth: depth + 1))
             let byte = try peek()
             offset += 1
@@ -168,6 +171,7 @@ struct JSONParser {
         while true {
             let quote = try peek()
             guard quote == UInt8(ascii: "\"") else { throw Failure(kind: .unexpectedByte(quote), offset: offset) }
+            try countItem(after: members.count, weight: 4)
             let key = try string()
             let colon = try peek()
             guard colon == UInt8(ascii: ":") else { throw Failure(kind: .unexpectedByte(colon), offset: offset) }
@@ -177,7 +181,7 @@ struct JSONParser {
                 let member = try isVerbatim ? .string(sourceText()) : value(depth: depth + 1)
                 members.append(JSONObject.Member(key: key, value: member))
             } catch {
-                if case .arrayTooLong(key: nil) = exceededLimit { exceededLimit = .arrayTooLong(key: key) }
+                if case .containerTooLong(key: nil) = exceededLimit { exceededLimit = .containerTooLong(key: key) }
                 throw error
             }
             let byte = try peek()

@@ -21,8 +21,8 @@ with Sandbox(mneme=sys.argv[1]) as sandbox:
     # Python writes three bytes for each number.
     numbers = [0] * 8_000_000
     for path, body, message in [
-        ("/api/v2/write", put(vector=numbers), "vector has more than 65536 items; a vector has 1 to 4096 numbers"),
-        ("/api/v2/write", put(space=numbers), "space has more than 65536 items"),
+        ("/api/v2/write", put(vector=numbers), "vector has more than 1048576 items; a vector has 1 to 4096 numbers"),
+        ("/api/v2/write", put(space=numbers), "space has more than 1048576 items"),
         ("/api/v2/read", {"reads": [{"space": ["s"], "vector": numbers}]}, "vector has more than"),
         ("/cluster/v1/import", {"memories": [], "records": [{"vectors": [numbers]}]}, "vectors has more than"),
     ]:
@@ -31,8 +31,9 @@ with Sandbox(mneme=sys.argv[1]) as sandbox:
     grown = node.mebibytes("VmHWM") - before
     assert grown < 150, f"the node grew by {grown} MiB"
 
-    status, text = request(node.port, "POST", "/api/v2/write", put(vectors=[[0] * 4_000] * 2_000))
-    assert status == 413 and "items together" in text, (status, text)
+    for vectors in [[0] * 4_000] * 2_000, [[{"a": 0}] * 60_000] * 36:
+        status, text = request(node.port, "POST", "/api/v2/write", put(vectors=vectors))
+        assert status == 413 and "send fewer at once" in text, (status, text)
     # The longest lists that are valid.
     node.call("POST", "/api/v2/write", put(vectors=[[1] * 4_096] * 256, value=[0] * 1_000_000))
     print(f"ok: the node grew by {grown} MiB")
