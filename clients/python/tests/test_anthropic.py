@@ -114,6 +114,8 @@ def test_a_misnamed_replacement_deletes_nothing(client, name, wrong):
     call(tool, "create", file_text="Allergy: penicillin", **file)
     with pytest.raises(ToolError, match=f"`new_str`, not in `{wrong}`"):
         tool.call({"command": "str_replace", "old_str": "penicillin", wrong: "penicillin, latex", **file})
+    assert call(tool, "str_replace", old_str="penicillin", new_str="", **{wrong: "latex"}, **file) is ToolError
+    assert call(tool, "delete", old_str="penicillin", **file) is ToolError
     assert call(tool, "view", **file).endswith("Allergy: penicillin")
-    call(tool, "str_replace", old_str=" penicillin", **file)
+    call(tool, "str_replace", old_str=" penicillin", **{wrong: None}, **file)
     assert call(tool, "view", **file).endswith("Allergy:")

@@ -60,10 +60,16 @@ def _arguments(name: str, command: object) -> dict[str, Any]:
     arguments = {argument: getattr(command, argument, None) for argument in _ARGUMENTS[name]}
     given = {*getattr(command, "model_fields_set", arguments), *(getattr(command, "model_extra", None) or ())}
     if name == "str_replace" and "new_str" not in given:
-        # Any other argument may be the replacement under a wrong name, and a deleted passage cannot be restored.
-        if unknown := sorted(given - {"command", *arguments}):
-            raise ToolError(f"Nothing was changed: the replacement must be in `new_str`, not in `{unknown[0]}`.")
         arguments["new_str"] = ""
+    # Deleted text cannot be restored, and another argument suggests that the model meant to keep some.
+    stray = sorted(other for other in given - {"command", *arguments} if getattr(command, other, None) is not None)
+    if stray and name == "delete":
+        raise ToolError(f"Nothing was changed: delete removes a whole file or directory, and takes no `{stray[0]}`.")
+    if stray and arguments.get("new_str") == "":
+        raise ToolError(
+            f"Nothing was changed: the replacement must be in `new_str`, not in `{stray[0]}`. "
+            "To delete the passage, send only `path` and `old_str`."
+        )
     for argument, value in arguments.items():
         if type(value) not in (kinds := _ARGUMENTS[name][argument]):
             raise ToolError(f"The command {name} needs `{argument}` of type {kinds[0].__name__}.")
