@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Nodes {{ $labels.pair }} of {{ $labels.job }} cannot connect, so the cluster tolerates fewer failures."
-          description: "Check the firewalls between them, and their --peer flags. Restart no other node until then."
+          description: "Check the firewalls between them, and their --peer flags. Restart no other node until they connect."
 
       - alert: MnemeTwoClusters
         expr: count by (job) (count by (job, cluster_id) (mneme_build_info)) > 1 or count by (job) (count by (job, cluster_identity) (mneme_build_info{cluster_identity!=""})) > 1

@@ -51,7 +51,8 @@ public struct ClusterStatusView: Sendable {
         }
         let tls = TransportText.section(results.compactMap(\.report))
         let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
-        let verdict = health.map { "\n" + "\($0.state): \($0.summary)".escapedLine } ?? ""
+        // The health of one cluster says nothing about a mixture.
+        let verdict = (problem.isEmpty ? health : nil).map { "\n" + "\($0.state): \($0.summary)".escapedLine } ?? ""
         let dials = results.compactMap(\.report).flatMap(\.failedDials).map { "\nWARNING: \($0.escapedLine)" }.joined()
         return table.text + otherMembers + verdict + dials + sites + storage + model + tls + peers + keys + problem
     }

@@ -9,10 +9,12 @@ public enum MixedClusters {
         """
     private static let bootstrapAdvice =
         """
-        to form one cluster, restart the nodes with the same --peer and --cluster-id flags. A node that already has a \
-        leader keeps its members, so it also needs an empty --data-dir
+        to form one cluster, restart the nodes with the same --peer and --cluster-id flags. Nodes that already have a \
+        leader keep their members: start the others with --join instead, or give those nodes an empty --data-dir
         """
     private static let aloneAdvice = "Each node is a cluster of one: to form one cluster, they need --peer or --join"
+    private static let restoreAdvice =
+        "If these nodes were restored to form one cluster, restore each again with the same backup and --peer flags"
 
     /// Returns what is wrong and what to do, or nil if the nodes agree on their cluster.
     public static func problem(_ reports: [NodeReport]) -> (text: String, advice: String)? {
@@ -28,11 +30,10 @@ public enum MixedClusters {
         }
         if clusters.count <= 1, isBootstrapping { clusters = memberLists(reports) }
         guard clusters.count > 1 else { return nil }
-        let areAllAlone = reports.allSatisfy { $0.peers.count == 1 }
-        return (
-            "the endpoints belong to different clusters: \(clusters.sorted().joined(separator: ", "))",
-            isBootstrapping ? bootstrapAdvice : areAllAlone ? "\(runningAdvice). \(aloneAdvice)" : runningAdvice
-        )
+        let text = "the endpoints belong to different clusters: \(clusters.sorted().joined(separator: ", "))"
+        if isBootstrapping { return (text, bootstrapAdvice) }
+        if reports.allSatisfy({ $0.peers.count == 1 }) { return (text, "\(runningAdvice). \(aloneAdvice)") }
+        return (text, reports.allSatisfy { $0.leaderID == nil } ? "\(runningAdvice). \(restoreAdvice)" : runningAdvice)
     }
 
     /// A joining node is in term zero too, but knows no members yet.
@@ -42,7 +43,10 @@ public enum MixedClusters {
 
     private static func memberLists(_ reports: [NodeReport]) -> Set<String> {
         let byList = Dictionary(grouping: reports.filter { !$0.peers.isEmpty }) { $0.peers.map(\.id).sorted() }
-        func text(_ ids: [UInt64]) -> String { ids.map(String.init).joined(separator: " ") }
-        return Set(byList.map { "members \(text($0.key)) (according to node \(text($0.value.map(\.nodeID))))" })
+        func text(_ ids: [UInt64]) -> String { ids.map(String.init).joined(separator: ", ") }
+        return Set(
+            byList.map { members, nodes in
+                "members \(text(members)) (according to node\(nodes.count > 1 ? "s" : "") \(text(nodes.map(\.nodeID))))"
+            })
     }
 }

@@ -43,7 +43,7 @@ enum MemberChecks {
         guard !health.disconnected.isEmpty else { return [] }
         let names = health.disconnected.map { "node \($0.id) (raft \($0.address))" }.joined(separator: ", ")
         let text = ([health.summary] + reports.flatMap(\.failedDials)).joined(separator: "; ")
-        let advice = "check the firewalls and --peer flags of \(names), and stop or remove no other node until then"
+        let advice = "check the firewalls and --peer flags of \(names), and stop no other node until they connect"
         return [.problem(.cluster, text, advice)]
     }
 
@@ -62,7 +62,8 @@ enum MemberChecks {
             ?? view.peers.filter { $0.id != view.nodeID && $0.lastContactMilliseconds ?? .max > silenceMillisecondsMax }
         if !silent.isEmpty {
             let names = silent.map { "node \($0.id)" }.joined(separator: ", ")
-            found.append(silence(of: silent, health?.summary ?? "the leader has not heard from \(names)", unreachable))
+            let text = [health?.summary ?? "the leader has not heard from \(names)"] + view.failedDials
+            found.append(silence(of: silent, text.joined(separator: "; "), unreachable))
         }
         for peer in view.peers where !silent.contains(peer) {
             guard let lag = peer.lagEntries, lag > lagEntriesMax else { continue }

@@ -17,7 +17,7 @@ struct NodeStartup {
     let logger: Logger
 
     /// Starts a node that has neither `--join` nor `--discover`.
-    func alone() throws -> Outcome { (try ServeConfiguration(startingAlone: flags), nil) }
+    func alone() throws -> Outcome { (try ServeConfiguration(readingDirectoryOf: flags), nil) }
 
     /// Starts a node with `--join`. It resumes if its directory holds a member, unless that is the one to replace.
     func joining(through survey: ClusterSurvey) async throws -> Outcome {

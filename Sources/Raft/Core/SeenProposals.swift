@@ -5,7 +5,7 @@
 /// guarantees: nonces increase with every proposal and by more than a window with every restart, and a leader accepts
 /// only proposals forwarded in its own term.
 package struct SeenProposals: Hashable, Sendable {
-    static let windowCount: UInt64 = 16_384
+    package static let windowCount: UInt64 = 16_384
 
     package let origin: NodeID
     private var highest: UInt64 = 0

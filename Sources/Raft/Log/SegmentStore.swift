@@ -203,7 +203,7 @@ final class SegmentStore: Sendable {
                 }
             }
         }
-        let message = "another program keeps removing or changing these files"
+        let message = "another program keeps removing or changing these files; exclude the directory from cleanup jobs"
         throw .disk(DiskError(.allocate, path: "\(disk.path)/segment-*.tmp", errorNumber: 0, message: message))
     }
 

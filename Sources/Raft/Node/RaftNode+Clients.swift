@@ -67,9 +67,10 @@ extension RaftNode {
     public var statusOnCoreQueue: CoreStatus {
         var status = core.status
         if status.role == .leader {
-            status.silentMembers = core.silentMembers
+            let connectivity = connectivity
+            status.silentMembers = connectivity.silent
             status.stalledMembers = core.stalledMembers
-            status.disconnectedPairs = disconnectedPairs
+            status.disconnectedPairs = connectivity.disconnected
             status.laggingIndex = laggingIndex
         } else if status.leader != nil, let (term, heartbeat) = lastHeartbeat, term == status.term {
             status.silentMembers = heartbeat.silentMembers
@@ -101,6 +102,7 @@ extension RaftNode {
         let old = statusCell.withLock { exchange(&$0, with: published).core }
         reportChanges(from: old, to: status)
         releaseVoterWaiters(by: status)
+        recordSilence(in: status)
         if (old.role, old.term, old.leader, old.configurationIndex) != (
             status.role, status.term, status.leader, status.configurationIndex
         ) {

@@ -11,9 +11,10 @@ extension RaftNode {
         switch message.body {
         case .heartbeat(var heartbeat):
             heartbeat.state = appliedChecksum
-            heartbeat.silentMembers = core.silentMembers
+            let connectivity = connectivity
+            heartbeat.silentMembers = connectivity.silent
             heartbeat.stalledMembers = core.stalledMembers
-            heartbeat.disconnectedPairs = disconnectedPairs
+            heartbeat.disconnectedPairs = connectivity.disconnected
             heartbeat.laggingIndex = laggingIndex
             if comparison.enter(message.term) {
                 heartbeat.majorityDigestIndex = comparison.majorityDigestIndex(

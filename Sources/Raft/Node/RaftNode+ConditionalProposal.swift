@@ -27,8 +27,7 @@ extension RaftNode {
         let proposal = conditional.proposal
         guard core.role == .leader else { return waiters.proposalsRefused([proposal.id], reason: .notLeader) }
         guard !mayConflict(conditional) else { return waiters.proposalsRefused([proposal.id], reason: .changeUnderWay) }
-        step(.propose([proposal]))
-        waiters.markSubmitted([proposal], term: core.currentTerm)
+        submit([proposal])
     }
 
     private func mayConflict(_ conditional: ConditionalProposal) -> Bool {

@@ -1,7 +1,7 @@
 // What each node knows about the other voters: which of them cannot connect to each other, and how far the slowest has
 // applied the log. Followers report in their heartbeat replies, and the leader sums that up in its heartbeats.
 //
-// It decides only what is reported and when large writes are admitted. Safety must never depend on it.
+// It decides only what is reported and when large writes enter the log. Safety must never depend on it.
 
 /// A caller that waits for the working voters to apply an entry.
 struct VoterWaiter: Sendable {
@@ -10,6 +10,9 @@ struct VoterWaiter: Sendable {
 }
 
 extension RaftNode {
+    /// How long a voter that has returned may take to connect to the others: the longest delay before a dial, and that dial.
+    private static let reconnectionNanoseconds: UInt64 = 2_000_000_000
+
     /// Calls `complete` as soon as no working voter lags below `index`, which is usually at once. Thread-safe.
     public func waitForLaggingVoters(toApply index: LogIndex, _ complete: @escaping @Sendable () -> Void) {
         let isWaiting = statusCell.withLock { published in
@@ -30,12 +33,36 @@ extension RaftNode {
         for waiter in released { waiter.complete() }
     }
 
-    /// Leader only: the voters that respond, but cannot connect to each other. A report by either side is enough,
-    /// because an election needs both directions. A voter that cannot connect to the leader is silent.
-    var disconnectedPairs: [NodePair] {
-        func isRespondingVoter(_ node: NodeID) -> Bool { core.configuration.isVoter(node) && !core.isSilent(node) }
+    /// Leader only: the members that do not respond, and the voters that respond but cannot connect to each other.
+    ///
+    /// A voter that has just returned may reach the leader before it reaches the others. It still counts as silent then,
+    /// so that its restart does not look like a fault of the network.
+    var connectivity: (silent: [NodeID], disconnected: [NodePair]) {
+        let pairs = reportedPairs
+        guard !pairs.isEmpty else { return (core.silentMembers, []) }
+        let now = clock.monotonicNanoseconds()
+        let returning = core.configuration.memberIDs.filter { node in
+            lastSilenceNanoseconds[node].map { now < $0 + Self.reconnectionNanoseconds } == true
+                && pairs.contains { $0.contains(node) }
+        }
+        return ((core.silentMembers + returning).sorted(), pairs.filter { !returning.contains(where: $0.contains) })
+    }
+
+    func recordSilence(in status: CoreStatus) {
+        for peer in status.peers where peer.silentTicks >= core.options.electionTimeoutTicks {
+            lastSilenceNanoseconds[peer.peer] = clock.monotonicNanoseconds()
+        }
+    }
+
+    /// A report by either side is enough, because an election needs both directions.
+    private var reportedPairs: [NodePair] {
+        guard lastReplies.values.contains(where: { !$0.disconnectedPeers.isEmpty }) else { return [] }
+        let silent = core.silentMembers
+        func isRespondingVoter(_ node: NodeID) -> Bool {
+            node != nodeID && core.configuration.isVoter(node) && !silent.contains(node)
+        }
         var pairs: [NodePair] = []
-        for (reporter, reply) in lastReplies where !reply.disconnectedPeers.isEmpty && isRespondingVoter(reporter) {
+        for (reporter, reply) in lastReplies where isRespondingVoter(reporter) {
             for peer in reply.disconnectedPeers where peer != reporter && isRespondingVoter(peer) {
                 if !pairs.contains(NodePair(reporter, peer)) { pairs.append(NodePair(reporter, peer)) }
             }
@@ -43,12 +70,19 @@ extension RaftNode {
         return pairs.sorted()
     }
 
-    /// Leader only: the applied index of the slowest voter that lags. A voter of an older release may report none.
-    var laggingIndex: LogIndex? {
-        let indexes = core.laggingVoters.compactMap {
-            $0 == nodeID ? machine.appliedPosition().position.index : lastReplies[$0]?.state.index
-        }
-        return indexes.filter { $0 > .zero }.min()
+    /// Leader only: the applied index of the slowest voter that lags.
+    var laggingIndex: LogIndex? { lowestAppliedIndex(of: core.laggingVoters) }
+
+    /// Leader only: the index that all working voters have applied.
+    var indexAppliedByWorkingVoters: LogIndex? {
+        let faulty = core.silentMembers + core.stalledMembers.map(\.id)
+        return lowestAppliedIndex(of: core.configuration.voters.filter { !faulty.contains($0) })
+    }
+
+    /// A voter of an older release may report no index.
+    private func lowestAppliedIndex(of voters: [NodeID]) -> LogIndex? {
+        voters.compactMap { $0 == nodeID ? machine.appliedPosition().position.index : lastReplies[$0]?.state.index }
+            .filter { $0 > .zero }.min()
     }
 }
 

@@ -62,18 +62,21 @@ public final class RaftNode: @unchecked Sendable {
     private(set) var lastHeartbeat: (term: Term, body: Heartbeat)?
     /// On the leader, each follower's last heartbeat reply.
     private(set) var lastReplies: [NodeID: HeartbeatReply] = [:]
+    /// On the leader, when each follower was last silent for an election timeout.
+    var lastSilenceNanoseconds: [NodeID: UInt64] = [:]
     var nextReclaimNanoseconds: UInt64 = 0
     private var nextHousekeepingNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
-    private var inputs: [Input] = []
+    var inputs: [Input] = []
     private var effects: [Effect] = []
     private var logWork: [LogWriter.Work] = []
     private var applyWork: [Applier.Work] = []
     /// Nil if no work is held back.
     private var unawaited: UnawaitedWork?
     /// The local and the forwarded proposals that wait while `isGathering`.
-    private var proposals: [Proposal] = []
-    private var forwards: [Input] = []
+    var proposals: [Proposal] = []
+    var forwards: [RaftMessage] = []
+    var largeProposals = LargeProposalQueue()
     private var stopped = false
     private var idleTicks = 0
     /// Identifies the valid tick timer, because a slow one cannot be cancelled.
@@ -237,22 +240,6 @@ public final class RaftNode: @unchecked Sendable {
         resumeTicks(after: batch)
     }
 
-    /// Whether the leader has several uncommitted entries. Further proposals then wait, at most for the next tick, so that
-    /// they share one sync and one exchange of messages on every node.
-    private var isGathering: Bool {
-        guard unawaited != nil, core.role == .leader, core.configuration.voters.count > 1 else { return false }
-        return core.commit.next < core.log.lastIndex
-    }
-
-    private func stepWithProposals() {
-        let proposals = exchange(&proposals, with: [])
-        inputs += exchange(&forwards, with: [])
-        if !proposals.isEmpty { inputs.append(.propose(proposals)) }
-        stepCore()
-        // Record the term before flushing, so that no result can arrive first.
-        if !proposals.isEmpty { waiters.markSubmitted(proposals, term: core.currentTerm) }
-    }
-
     private func handle(_ event: NodeEvent) {
         switch event {
         case .input(let input):
@@ -279,7 +266,7 @@ public final class RaftNode: @unchecked Sendable {
     }
 
     private func receive(_ message: RaftMessage) {
-        if case .forward = message.body { forwards.append(.message(message)) } else { inputs.append(.message(message)) }
+        if case .forward = message.body { forwards.append(message) } else { inputs.append(.message(message)) }
         switch message.body {
         case .snapshotChunk(let chunk):
             stepCore()
@@ -358,6 +345,7 @@ public final class RaftNode: @unchecked Sendable {
             }
             compactionFloor.hold(sender.heldIndex)
             lastReplies = [:]
+            largeProposals.forgetAppends()
             lastRole = role
             lastTerm = term
             lastLeader = leader

@@ -6,8 +6,7 @@ struct LinkLiveness {
     /// At one check a second, this outlasts the longest delay before a dial, and that dial.
     private static let failedChecksMax = 4
 
-    /// A link that has never worked has no grace period, so that a new cluster does not begin with a false promise.
-    private var failedChecks = LinkLiveness.failedChecksMax
+    private var failedChecks = 0
     private var wasHeard = true
 
     mutating func recordReceipt() { wasHeard = true }
@@ -16,7 +15,8 @@ struct LinkLiveness {
     /// - Parameter statistics: The current state of the connections in both directions.
     mutating func isBroken(_ statistics: PeerStatistics) -> Bool {
         if works(statistics) { failedChecks = 0 }
-        return failedChecks >= Self.failedChecksMax
+        // A peer that was never reached has no grace period, so that a new cluster does not begin with a false promise.
+        return failedChecks >= Self.failedChecksMax || statistics.protocolVersion == nil
     }
 
     /// Ends one ping interval.

@@ -58,7 +58,7 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
             \(from) reports that this node was removed from the cluster. Ids are never reused: to rejoin, join as a \
             new node with a new id and an empty directory
             """
-        case .otherMembers: "\(from) was started with the initial members \(Self.text(initialMembers))"
+        case .otherMembers: "node \(from.rawValue) was started with the initial members \(Self.text(initialMembers))"
         }
     }
 

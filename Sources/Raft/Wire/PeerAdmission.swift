@@ -142,7 +142,8 @@ public struct PeerAdmission: Hashable, Sendable {
     /// node whose addition this node has not seen yet. It must be accepted, because it may be the leader.
     public func refusal(of peer: NodeID, incarnation: UInt64) -> HandshakeRefusal.Reason? {
         if peer.rawValue == 0 { return .unknownNode }
-        if belongsToCluster, configuration.wasRemoved(peer) { return .removed }
+        let isFromFlags = !belongsToCluster && configuration.memberIDs == initialMembers
+        if !isFromFlags, configuration.wasRemoved(peer) { return .removed }
         guard let member = configuration.member(peer), member.incarnation != 0 else { return nil }
         return member.incarnation == incarnation ? nil : .otherDirectory
     }

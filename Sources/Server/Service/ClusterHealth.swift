@@ -11,7 +11,7 @@ public struct ClusterHealth: Hashable, Sendable {
         case degraded
         /// This node knows no leader that can commit and apply writes.
         case unavailable
-        /// The leader has not reported the silent members, because it runs an older release.
+        /// The leader has not reported the silent members, because the cluster is starting, or it runs an older release.
         case unknown
     }
 
@@ -22,7 +22,7 @@ public struct ClusterHealth: Hashable, Sendable {
     public var stalled: [Stalled] = []
     /// The voters that respond to the leader, but cannot connect to each other.
     public var disconnected: [NodePair] = []
-    /// This node's failed dials that may explain why it has no leader, or is in `disconnected`.
+    /// This node's failed dials to members that are running. Without a leader, it lists those to all members.
     public var failedDials: [FailedDial] = []
     /// The cause, if this node is stalled. It knows that of its own log and database even without a leader.
     public var ownStall: String?
@@ -94,7 +94,7 @@ public struct ClusterHealth: Hashable, Sendable {
 
     private var conclusion: String {
         if state == .unknown {
-            return "the leader has not reported which members are alive; it may run an older release"
+            return "the leader has not reported which members are alive; it may be starting, or run an older release"
         }
         guard let margin else {
             return stalled.isEmpty

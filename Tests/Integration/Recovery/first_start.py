@@ -115,7 +115,7 @@ def missing_peer(start: Start) -> str:
 
 def extra_peer(start: Start) -> str:
     start.flags[start.one].append(f"--peer=9=127.0.0.1:{free_port()}")
-    return f"different clusters: .* 9 \\(according to node {start.one}\\)"
+    return f"different clusters: .*, 9 \\(according to node {start.one}\\)"
 
 
 def wrong_cluster_name(start: Start) -> str:
@@ -263,6 +263,8 @@ def check_later_block(start: Start) -> None:
     summary = "nodes {} and {} cannot connect to each other; 3 of 3 voters are alive, and no more may".format(*pair)
     for is_success, output in start.check(), start.command("doctor", through=start.ids):
         assert not is_success and summary in " ".join(output.split()), output
+
+    assert not start.command("cluster", "remove", str(start.third), through=start.ids)[0], "the last link was removed"
 
     relay.is_dropping = False
     until("the cluster is healthy again", lambda: start.check()[0])

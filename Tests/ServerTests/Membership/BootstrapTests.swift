@@ -111,7 +111,7 @@ struct BootstrapTests {
     private func reconcile(_ root: String, _ flags: ServeFlags, _ replicated: Configuration?) throws -> [String] {
         var flags = flags
         flags.dataDirectory = root
-        let configuration = try ServeConfiguration(startingAlone: flags)
+        let configuration = try ServeConfiguration(readingDirectoryOf: flags)
         var directory = try DataDirectory.open(configuration)
         return try directory.reconcile(configuration, replicated: replicated)
     }
@@ -121,8 +121,8 @@ struct BootstrapTests {
     private func openLog(_ root: String, voting: Bool = false) throws -> LogIdentity {
         var flags = flags()
         flags.dataDirectory = root
-        let directory = try DataDirectory.open(ServeConfiguration(startingAlone: flags))
-        let options = LogOptions(segmentBytes: 8 << 20)
+        let directory = try DataDirectory.open(ServeConfiguration(readingDirectoryOf: flags))
+        let options = LogOptions(segmentBytes: 16 << 20)
         let (log, _) = try WriteAheadLog.open(disk: directory.logDisk, identity: directory.identity, options: options)
         defer { log.close() }
         let vote = HardState(term: Term(1), vote: NodeID(1), commit: .zero)
@@ -142,7 +142,10 @@ struct BootstrapTests {
         try withDirectory { root in
             _ = try reconcile(root, flags(["1=h:1", "2=h:2", "4=h:3"], name: "typo"), nil)
             let first = try openLog(root)
-            _ = try reconcile(root, flags(["1=h:1", "2=h:2", "3=h:3"], id: 2), nil)
+            #expect(try reconcile(root, flags(["1=h:1", "2=h:2", "4=h:3"]), nil) == [], "omitted flags change nothing")
+            #expect(try openLog(root) == first)
+            let warnings = try reconcile(root, flags(["1=h:1", "2=h:2", "3=h:3"], id: 2), nil)
+            #expect(warnings.first?.hasSuffix("made it node 2 of 'mneme'") == true)
             let found = try #require(try DataDirectory.readBootstrap(at: root, nodeID: 1))
             #expect(found.members.map(\.id) == [1, 2, 3])
             #expect(found.clusterName == "mneme")

@@ -58,6 +58,14 @@ struct ClusterHealthTests {
         }
     }
 
+    @Test func `removing the only voter that both others can reach loses the majority`() {
+        var state = state(stalled: [:])
+        #expect(!state.losesConnectedMajority(after: MembershipChange(remove: [NodeID(1)])))
+        state.disconnected = [NodePair(NodeID(2), NodeID(3))]
+        #expect(state.losesConnectedMajority(after: MembershipChange(remove: [NodeID(1)])))
+        #expect(!state.losesConnectedMajority(after: MembershipChange(remove: [NodeID(3)])))
+    }
+
     @Test func `a cluster promises nothing before its first leader has heard every member`() {
         var state = state(stalled: [:])
         state.isBootstrapping = true

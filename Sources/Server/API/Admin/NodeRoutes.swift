@@ -298,7 +298,7 @@ private enum Shapes {
         "stalled?": .list(["id": .count, "cause": .text.described("`log`, `apply`, `replication` or `space`.")]),
         "disconnected?": Shape.list(.list(.count)).described("The pairs of voters that cannot connect to each other."),
         "failed_dials?": Shape.list(["id": .count, "address": .text, "reason": .text])
-            .described("Why this node cannot connect to others, if it has no leader or is in `disconnected`."),
+            .described("Why this node cannot connect to members that are running, or to any if it has no leader."),
         "own_stall?": .text.orNull.described("The cause, if this node is stalled."),
     ]).named("ClusterHealth")
 

@@ -110,14 +110,20 @@ public struct ServeConfiguration: Sendable {
 
     /// Configures a node that neither joins nor discovers its cluster.
     ///
-    /// With `--peer`, a directory whose node has never voted or held an entry counts as empty, so that a restart can
-    /// correct any mistake in the flags of a first start.
-    public init(startingAlone flags: ServeFlags) throws(Problem) {
+    /// With `--peer`, a directory whose node has never voted or held an entry counts as
+    /// empty. A restart can thus correct any mistake in the flags of a first start.
+    public init(readingDirectoryOf flags: ServeFlags) throws(Problem) {
         var flags = flags
         var found = try Self.readBootstrap(of: flags)
-        if found?.isJoining == false, !flags.peers.isEmpty, flags.advertise == nil,
+        if let old = found, !old.isJoining, !flags.peers.isEmpty, flags.advertise == nil,
             ExistingDirectory.hasReplaceableLog(flags.dataDirectory)
         {
+            try flags.inferNodeIDFromCertificate()
+            // A restart may omit the id, and then keeps the name too.
+            if flags.nodeID == nil {
+                flags.clusterName = flags.clusterName ?? (old.clusterName.isEmpty ? nil : old.clusterName)
+            }
+            flags.nodeID = flags.nodeID ?? old.nodeID
             found = nil
         }
         if let found { try flags.checkCertificate(against: found) } else { try flags.inferNodeIDFromCertificate() }
@@ -126,12 +132,18 @@ public struct ServeConfiguration: Sendable {
 
     /// Explains a failure to listen at a first start, where a wrong id selects the address of another node.
     func firstStartProblem(_ error: TransportError) -> Problem {
-        let advice =
+        var cause = "\(error)"
+        // The usual advice is for a machine whose address has changed.
+        if case .addressNotAvailable(let address) = error {
+            cause =
+                "cannot listen for peers on \(address): this machine has no such address (behind NAT, set --raft-host)"
+        }
+        return Problem(
             """
-            \(nodeIDSource) makes this node \(nodeID), which listens at its own address in --peer. If it is another \
-            node or that address is wrong, correct the flags: --data-dir \(dataDirectory) will take the new ones
-            """
-        return Problem("\(advice). The error was: \(error)", isUsage: false, isPermanent: false)
+            \(cause). \(nodeIDSource) makes this node \(nodeID), which listens at its own address in --peer. If it is \
+            another node or that address is wrong, correct the flags; --data-dir \(dataDirectory) can be reused
+            """,
+            isUsage: false, isPermanent: false)
     }
 
     /// Chooses the host for the Raft listener. If the advertised and listen ports differ, the node is behind NAT and

@@ -15,7 +15,7 @@ extension ServeFlags {
     /// What gives the node its id at a first start.
     var nodeIDSource: String {
         isNodeIDInferred
-            ? "the certificate in \(certificates ?? "")" : nodeID == nil ? "the lack of --node-id" : "--node-id"
+            ? "The certificate in \(certificates ?? "")" : nodeID == nil ? "The default of --node-id" : "--node-id"
     }
 
     /// Rejects the certificate of another node than the one that the data directory belongs to.

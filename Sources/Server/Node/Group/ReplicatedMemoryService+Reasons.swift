@@ -5,7 +5,7 @@ import Service
 extension ReplicatedMemoryService {
     func diskFullReason() -> String {
         if let space = node.gauges.current.storage, space.refusal != nil {
-            return "this node's disk \(space.problem): new writes are refused until that ends"
+            return "this node's disk \(space.problem): new writes are refused until it accepts files again"
         }
         let here = node.gauges.current.storage.map { " (this node's: \($0.summary))" } ?? ""
         return

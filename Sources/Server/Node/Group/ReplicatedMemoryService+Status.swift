@@ -73,15 +73,16 @@ extension ReplicatedMemoryService {
         return status
     }
 
+    /// Leaves out a peer that is simply down, which the health names already.
     private func failedDials(explaining health: ClusterHealth, of core: CoreStatus) async -> [ClusterHealth.FailedDial]
     {
-        guard core.leader == nil || !health.disconnected.isEmpty else { return [] }
+        guard health.state != .healthy else { return [] }
         // This fails only if the transport has stopped, and then it dials no one.
         let peers = (try? await context.transport.statistics) ?? []
         return peers.compactMap { peer in
-            guard core.leader == nil || health.disconnected.contains(NodePair(core.nodeID, peer.node)),
-                !core.configuration.wasRemoved(peer.node), let reason = peer.dialProblem,
-                let address = peer.failedAddress
+            let isRunning = peer.isInboundConnected || health.disconnected.contains(NodePair(core.nodeID, peer.node))
+            guard isRunning || core.leader == nil, !core.configuration.wasRemoved(peer.node),
+                let reason = peer.dialProblem, let address = peer.failedAddress
             else { return nil }
             return ClusterHealth.FailedDial(id: peer.node.rawValue, address: "\(address)", reason: reason)
         }

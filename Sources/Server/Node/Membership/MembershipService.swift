@@ -51,9 +51,14 @@ struct MembershipService: ClusterService {
         let retryUntil = begun + Self.retryMilliseconds
         while true {
             try await catchUp(deadline: deadline, retryUntil: retryUntil)
-            let configuration = await backend.membershipState().configuration
+            let before = await backend.membershipState()
+            let configuration = before.configuration
             let resolved = try plan.resolved(in: configuration)
             if resolved.isRepetition { return (resolved, nil) }
+            if before.losesConnectedMajority(after: resolved.change) {
+                let faults = before.health.faults.joined(separator: "; ")
+                throw .unavailable("the change would leave no majority whose voters can reach each other: \(faults)")
+            }
             let refusal: RefusalReason
             if let problem = Self.problem(resolved.change, in: configuration) {
                 guard problem == .changeUnderWay else { throw .conflict(problem.description) }

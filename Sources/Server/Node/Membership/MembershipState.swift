@@ -40,6 +40,17 @@ struct MembershipState: Hashable, Sendable {
         return next?.hasQuorum { isWorking($0) != false } ?? false
     }
 
+    /// Whether the change would leave a majority that is working, but cannot elect a leader for its broken links.
+    func losesConnectedMajority(after change: MembershipChange) -> Bool {
+        // The leader refuses a change that is no longer valid.
+        guard let voters = try? configuration.applying(change).voters, voters != configuration.voters else {
+            return false
+        }
+        let majority = voters.count / 2 + 1
+        let working = voters.filter { isWorking($0) != false }
+        return working.count >= majority && connectedCount(working, above: majority - 1) < majority
+    }
+
     /// Why this node cannot serve clients, as far as the members' states tell.
     var unreadiness: Unreadiness? {
         // Reads need no disk space.

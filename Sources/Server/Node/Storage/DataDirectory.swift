@@ -122,8 +122,15 @@ struct DataDirectory {
                 isUsage: false)
         }
         // No configuration is replicated yet, so the record can still be corrected.
-        if !recorded.isJoining, wanted != recorded { try write(wanted) }
-        return []
+        guard !recorded.isJoining, wanted != recorded else { return [] }
+        try write(wanted)
+        guard !recorded.hasIdentity(of: wanted) else { return [] }
+        return [
+            """
+            this directory was node \(recorded.nodeID) of '\(recorded.clusterName)', but never voted, so the flags have \
+            made it node \(wanted.nodeID) of '\(wanted.clusterName)'
+            """
+        ]
     }
 
     /// Warns if the listen port differs from the advertised one. That is correct behind NAT, but otherwise makes the
@@ -162,7 +169,7 @@ struct DataDirectory {
             let (who, then) =
                 member.id == identity.nodeID
                 ? ("this node", "the other nodes will be notified")
-                : ("node \(member.id.rawValue)", "this node dials the --peer address")
+                : ("node \(member.id.rawValue)", "this node dials the --peer address first")
             notes.append("--peer gives \(named) for \(who), but the cluster configuration has \(known): \(then)")
         }
         return notes
