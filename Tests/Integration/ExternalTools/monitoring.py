@@ -13,8 +13,9 @@ sys.dont_write_bytecode = True
 from nodes import ROOT, Nodes, fetch, free_ports, until
 
 FILES = ROOT + "/packaging/monitoring/"
-# Only a node with certificates, a model, federated stores or evicted outcomes has these, or mneme-index.
-OPTIONAL = re.compile(r"mneme_(outcomes_evicted_age|tls_|vectors|peer_|index_)")
+# Only a node with certificates, a model, federated stores, evicted outcomes or disconnected voters has these, or
+# mneme-index.
+OPTIONAL = re.compile(r"mneme_(outcomes_evicted_age|tls_|vectors|peer_|index_|cluster_voters_disconnected)")
 
 
 def text(path):
