@@ -300,7 +300,10 @@ let faultInjection: [Target] = [
     .target(name: "ClockShim", dependencies: ["ShimState"], path: "jepsen-like/Shims/ClockShim"),
     .target(name: "PowerLoss", dependencies: ["ShimState"], path: "jepsen-like/Shims/PowerLoss"),
     .executableTarget(
-        name: "mneme-jepsen", dependencies: ["ClusterTools", "Harness", "HistoryCheckers", "Posix", argumentParser],
+        name: "mneme-jepsen",
+        dependencies: [
+            "Client", "ClusterTools", "Harness", "HistoryCheckers", "JSON", "Posix", "Report", argumentParser,
+        ],
         path: "jepsen-like/Tools/mneme-jepsen"),
     .executableTarget(
         name: "mneme-sim",

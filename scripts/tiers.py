@@ -38,6 +38,11 @@ SCRIPTS = {
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),
     "typescript-client": ("push", "scripts/test-typescript"),
     "faults": ("push", 'jepsen-like/short-run "$MNEME_BUILD"'),
+    "lies": (
+        "push", '"$MNEME_BUILD/mneme-jepsen" sabotage --only '
+        "memories-lost,links-revived,policies-dropped-rarely,approvals-altered-rarely"),
+    "external-cluster": ("push", 'python3 Tests/Integration/Harness/external.py "$MNEME_BUILD"'),
+    "slow-start": ("release", 'python3 Tests/Integration/Harness/slow_start.py "$MNEME_BUILD"'),
     "shims": ("push", "jepsen-like/Shims/tests/run"),
     "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
     "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
@@ -67,6 +72,9 @@ SCRIPTS = {
 PROGRAMS = {
     "EndToEndTests": ["DiskShim", "ClockShim"],
     "faults": ["mneme-jepsen", "DiskShim", "ClockShim"],
+    "lies": ["mneme-jepsen"],
+    "external-cluster": ["mneme-jepsen"],
+    "slow-start": ["mneme-jepsen", "DiskShim", "ClockShim"],
     "shared-index": ["mneme-index"],
     "managed-postgres": ["mneme-index"],
 }

@@ -7,7 +7,7 @@ import Testing
 /// Runs the fault harness on real nodes for a few seconds. `make chaos` runs it for longer.
 @Suite(.serialized) struct HarnessEndToEndTests {
     private func run(
-        _ workload: String, _ faults: [String], sabotage: Sabotage? = nil, usesTLS: Bool = false
+        _ workload: String, _ faults: [String], sabotage: Sabotage? = nil, lie: Lie? = nil, usesTLS: Bool = false
     ) async throws -> RunResult {
         let directory = try TemporaryDirectory(prefix: "mneme-harness")
         var options = RunOptions(
@@ -18,6 +18,7 @@ import Testing
         options.rate = 60
         options.clients = 6
         options.sabotage = sabotage
+        options.lie = lie
         if sabotage != nil { options.proofTime = .zero }
         options.usesTLS = usesTLS
         let result = try await Run(options) { _ in }.run()
@@ -48,6 +49,13 @@ import Testing
         // On a slow machine, a run this short may not reach every kind of operation.
         let decided = result.judgements.filter { $0.validity == .valid }.map(\.name)
         #expect(Set(decided).isSuperset(of: ["ownership", "faults", "promises"]))
+    }
+
+    @Test(.timeLimit(.minutes(3)))
+    func `the workload set compares contents`() async throws {
+        let lie = try #require(Lie.all.first { $0.name == "memories-altered" })
+        let result = try await run("set", [], lie: lie)
+        #expect(result.judgements.first { $0.name == "set" }?.validity == .invalid)
     }
 
     @Test(.timeLimit(.minutes(3)))

@@ -32,21 +32,19 @@ import Testing
 
     @Test(arguments: [3, 5, 7])
     func `only the witness belongs to both majorities`(count: Int) throws {
-        var led = 0
         for seed in 1...40 as ClosedRange<UInt64> {
             var random = SplitMix64(seed: seed, stream: "")
-            let roles = try #require(CopyRoles(count: count, leader: 2, &random))
+            let roles = try #require(CopyRoles(count: count, leader: 2, witnessLeads: seed > 20, &random))
             #expect(roles.laggards.count == count / 2 && roles.others.count == count / 2)
             #expect(Set(roles.laggards + roles.others + [roles.witness]) == Set(0..<count))
             #expect(!roles.laggards.contains(2), "a leader that is cut off acknowledges nothing")
-            if roles.witness == 2 { led += 1 }
+            #expect((roles.witness == 2) == (seed > 20))
         }
-        #expect((5...35).contains(led), "the witness led in \(led) of 40 cases")
     }
 
     @Test func `the last-copy fault has no roles for an even number of nodes`() {
         var random = SplitMix64(seed: 1, stream: "")
-        #expect(CopyRoles(count: 4, leader: 0, &random) == nil)
+        #expect(CopyRoles(count: 4, leader: 0, witnessLeads: false, &random) == nil)
     }
 
     @Test func `a term counts as rising only if it increases more than once`() {

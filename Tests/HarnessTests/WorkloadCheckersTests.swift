@@ -36,15 +36,15 @@ import Testing
             "nobody asked for events")
     }
 
-    @Test func `the final reads sample memories from the whole run`() {
+    @Test func `the final searches sample memories from the whole run`() {
         let all = (0..<1_000).map { JSONValue.integer(Int64($0)) }
-        let sampled = MemoryWorkload.finalSample(all).compactMap(\.integerValue)
+        let sampled = TestBed.sample(all).compactMap(\.integerValue)
         #expect(sampled.count <= 60)
         #expect(sampled.first == 0)
         #expect(Array(sampled.suffix(20)) == Array(980..<1_000))
         #expect(zip(sampled, sampled.dropFirst()).allSatisfy { (1...25).contains($1 - $0) })
         for count in [0, 7, 33] {
-            #expect(MemoryWorkload.finalSample(Array(all.prefix(count))) == Array(all.prefix(count)))
+            #expect(TestBed.sample(Array(all.prefix(count))) == Array(all.prefix(count)))
         }
     }
 
@@ -94,66 +94,19 @@ import Testing
         #expect(watched([all, acknowledged], until: 20) == 0, "the other may still be told")
     }
 
-    // MARK: governance
+    // MARK: lists
 
-    private func proposal(_ status: String, _ agents: [String]) -> OperationResult {
-        let votes = agents.map { agent -> JSONValue in ["agent_id": .string(agent)] }
-        let action: JSONValue = [
-            "id": "p", "status": .string(status), "approvals": .array(votes), "payload": ["title": "plan"],
-        ]
-        return .ok([action], version: nil, index: nil)
-    }
-
-    /// Returns the violations for a history in which the second, deciding vote is indeterminate.
-    /// - Parameters:
-    ///   - readings: the responses to successive reads of the proposals.
-    ///   - memories: the response to every read of the memories.
-    private func problems(_ readings: [OperationResult], memories: JSONValue) async -> [String] {
-        var next = 0
-        let end = await GovernanceWorkload.outcome {
-            next += 1
-            return readings[min(next, readings.count) - 1]
-        } memories: {
-            .ok(memories, version: nil, index: nil)
-        }
-        guard case .ok(let entries, _, _) = end else { return ["\(end)"] }
-        let calls = [
-            call(0, 0, "propose", ["title": "plan"], ["pending": "p"]),
-            call(1, 0, "approve", ["pending": "p", "agent": "ada"], ["status": "pending"]),
-            call(2, 0, "approve", ["pending": "p", "agent": "bob"], .null, .unknown),
-            call(3, 1, "final", .null, entries),
-        ]
-        return GovernanceWorkload().check(calls, limits: LinearizabilityLimits()).flatMap { result in
-            result.violations.map(\.text)
-        }
-    }
-
-    @Test func `an approved proposal must be executed`() async {
-        let approved = proposal("approved", ["ada", "bob"])
-        let right = await problems([approved], memories: [["title": "plan"]])
-        #expect(right.isEmpty)
-        let wrong = await problems([approved], memories: [["title": "another"]])
-        #expect(wrong.count == 1)
-        #expect(wrong.first?.contains("is reported as executed, but had no effect") == true)
-    }
-
-    @Test func `a vote that takes effect during the final read is not a violation`() async {
-        let readings = [proposal("pending", ["ada"]), proposal("approved", ["ada", "bob"])]
-        let found = await problems(readings, memories: [["title": "plan"]])
-        #expect(found.isEmpty)
-    }
-
-    @Test func `the final read fails if the proposals never stop changing`() async {
-        var count: Int64 = 0
-        let end = await GovernanceWorkload.outcome {
+    @Test func `a list is read until it stops changing, and fails if it never does`() async {
+        var count = 0
+        let settling = await MnemeDatabase.untilUnchanged {
             count += 1
-            return .ok(.integer(count), version: nil, index: nil)
-        } memories: {
-            .ok([], version: nil, index: nil)
+            return .ok(.count(min(count, 3)), version: nil, index: nil)
         }
-        guard case .failed = end else {
-            Issue.record("\(end)")
-            return
+        if case .ok(3, _, _) = settling {} else { Issue.record("\(settling)") }
+        let endless = await MnemeDatabase.untilUnchanged {
+            count += 1
+            return .ok(.count(count), version: nil, index: nil)
         }
+        if case .failed = endless {} else { Issue.record("\(endless)") }
     }
 }

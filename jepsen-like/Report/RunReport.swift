@@ -22,8 +22,7 @@ public struct RunReport: Sendable {
     let extras: [Extra]
 
     /// - Parameters:
-    ///   - judgements: The checkers' results. They are grouped by outcome, worst first, and keep this order within a
-    ///     group.
+    ///   - judgements: The checkers' results. `FindingList` decides their order.
     ///   - command: The command line that repeats the run.
     public init(history: RunHistory, judgements: [CheckResult], command: String, extras: [Extra] = []) {
         self.history = history
@@ -42,7 +41,7 @@ public struct RunReport: Sendable {
             \(top(summary))
             <main>
             \(problem(run))
-            \(ResultsSection(findings: findings).markup)
+            \(ResultsSection(findings: findings, unchecked: history.header["unchecked"]?.arrayValue ?? []).markup)
             \(CounterExampleSection(findings: findings, run: run).markup)
             \(ChartSection(run: run, embedded: findings.embedded).markup)
             \(HealthSection(service: ServiceHistory(history.events)).markup)
@@ -72,6 +71,7 @@ public struct RunReport: Sendable {
             <p class="title">\(title) <span class="quiet">\(started)</span></p>
             <h1>\(Badge.markup(judgements.overallValidity)) \(summary.result)</h1>
             <p class="story">\(summary.events)</p>
+            \(changes(summary.run))
             \(overview(summary.run))
             <nav aria-label="Parts of this page">
             <a href="#promises">Guarantees</a> <a href="#charts">Charts</a>
@@ -79,6 +79,23 @@ public struct RunReport: Sendable {
             <a href="#faults">Faults</a> <a href="#again">Run it again</a>
             </nav>
             </header>
+            """
+    }
+
+    private func changes(_ run: RunAnalysis) -> Markup {
+        let rows = CheckedChanges.all(run, judgements).map { changes -> Markup in
+            """
+            <tr><td>\(Badge.markup(changes.validity))</td><th scope="row">\(changes.kind.rawValue)</th>
+            <td><strong>\(Format.count(changes.count))</strong></td><td>\(changes.underFaults)</td></tr>
+
+            """
+        }
+        guard !rows.isEmpty else { return "" }
+        return """
+            <div class="scroll"><table class="changes">
+            <thead><tr><th>Result</th><th>Kind</th><th>Changes checked</th><th>Of these, under faults</th></tr></thead>
+            <tbody>\(rows)</tbody>
+            </table></div>
             """
     }
 

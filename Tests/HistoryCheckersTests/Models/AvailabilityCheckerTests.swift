@@ -49,28 +49,24 @@ struct AvailabilityCheckerTests {
         #expect(recoveries[1].fullRate.maximum == 0)
     }
 
-    @Test func `only faults that have a gap limit are checked`() {
-        let history = events(outages: [5_000..<7_000], faults: [(4_999, "kill"), (9_999, "pause")])
-        func check(_ limits: [String: Int64]) -> CheckResult {
-            AvailabilityChecker.check(history, gapLimitsNanoseconds: limits.mapValues { $0 * Self.millisecond }).result
-        }
-        #expect(check([:]).validity == .valid)
-        #expect(check(["kill": 2_100, "pause": 100]).validity == .valid)
-        #expect(check(["kill": 1_900]).hasViolation("no operation succeeded for 2002 ms after kill"))
-        #expect(check(["partition": 100]).validity == .unknown, "that never happened")
+    @Test func `an outage of any length is only measured`() {
+        let (result, recoveries) = AvailabilityChecker.check(
+            events(outages: [5_000..<7_000], faults: [(4_999, "kill")]))
+        #expect(result.subject == .measurement)
+        #expect(result.validity == .valid)
+        #expect(recoveries[0].longestGap.maximum == 2_002 * Self.millisecond)
     }
 
     /// An idle generator and the end of the run are not outages, but a client that waits without success is.
     @Test func `only time with pending requests counts as an outage`() {
-        let limits = ["kill": 500 * Self.millisecond]
         let resting = events(idle: 5_000..<9_000, faults: [(4_999, "kill"), (25_000, "kill")])
-        #expect(AvailabilityChecker.check(resting, gapLimitsNanoseconds: limits).result.validity == .valid)
+        #expect(AvailabilityChecker.check(resting).recoveries[0].longestGap.maximum ?? 0 < 500 * Self.millisecond)
 
         var waiting = events(until: 5_000, faults: [(4_999, "kill")])
         waiting.append(Event(process: 1, nanoseconds: 5_000 * Self.millisecond, kind: .invoke, function: "write"))
         waiting.append(Event(process: 1, nanoseconds: 9_000 * Self.millisecond, kind: .info, function: "write"))
-        let (result, recoveries) = AvailabilityChecker.check(waiting, gapLimitsNanoseconds: limits)
-        #expect(result.validity == .invalid)
+        let recoveries = AvailabilityChecker.check(waiting).recoveries
+        #expect(recoveries[0].longestGap.maximum == 4_000 * Self.millisecond)
         #expect(recoveries[0].firstSuccess.count == 0, "there was none")
     }
 
@@ -94,12 +90,5 @@ struct AvailabilityCheckerTests {
         let facts = JSONObject(result.statistics.map { ($0.name, $0.value) })
         #expect(facts["operations"]?["write"] == ["ok": 90, "fail": 10, "unknown": 0])
         #expect(facts["latency_ms"] == ["p50": 2.0, "p99": 2.0, "max": 2.0])
-    }
-
-    @Test func `a history without a successful call is unknown`() {
-        #expect(AvailabilityChecker.check([]).result.validity == .unknown)
-        #expect(AvailabilityChecker.check(events(outages: [0..<20_000], faults: [])).result.validity == .unknown)
-        let broken = [Event(process: 1, nanoseconds: 0, kind: .ok, function: "write")]
-        #expect(AvailabilityChecker.check(broken).result.validity == .unknown)
     }
 }

@@ -9,6 +9,15 @@ public struct CheckResult: Sendable {
     public enum Validity: String, Sendable {
         case valid, unknown, invalid
     }
+    /// What a result is about. Reports list results in this order.
+    public enum Subject: CaseIterable, Sendable {
+        /// A promise of the cluster.
+        case guarantee
+        /// Figures without a limit, which cannot fail.
+        case measurement
+        /// Whether the run was able to find a violation.
+        case harness
+    }
     /// A violation, or a reason why the result is unknown.
     public struct Finding: Hashable, Sendable {
         /// A one-sentence summary on the first line, followed by the evidence.
@@ -24,6 +33,7 @@ public struct CheckResult: Sendable {
 
     /// The name of the checker, such as `registers`.
     public var name: String
+    public let subject: Subject
     /// The anomalies that were found, up to `findingsMax`.
     public private(set) var violations: [Finding] = []
     /// The reasons why the checker could not decide, up to `findingsMax`.
@@ -33,7 +43,10 @@ public struct CheckResult: Sendable {
     /// Statistics for the report, such as the number of operations checked.
     public var statistics: [(name: String, value: JSONValue)] = []
 
-    public init(_ name: String) { self.name = name }
+    public init(_ name: String, subject: Subject = .guarantee) {
+        self.name = name
+        self.subject = subject
+    }
 
     public var validity: Validity { violationCount > 0 ? .invalid : unknownReasons.isEmpty ? .valid : .unknown }
 

@@ -94,6 +94,27 @@ extension Database {
             .max { (found[$0]?.term ?? 0) < (found[$1]?.term ?? 0) }
     }
 
+    /// Waits until one of these nodes is the leader, and returns its status. Returns nil after the limit.
+    func awaitLeader(among nodeIndices: [Int], within limit: Duration) async -> ReplicaStatus? {
+        let deadline = ContinuousClock.now + limit
+        repeat {
+            let found = await statuses()
+            if let leader = nodeIndices.compactMap({ found[$0] }).first(where: \.isLeader) { return leader }
+        } while await pause(.milliseconds(50)) && ContinuousClock.now < deadline
+        return nil
+    }
+
+    /// Waits until a node that is starting responds. Returns false if it exits, or takes over two minutes.
+    func awaitResponse(of nodeIndex: Int) async -> Bool {
+        let deadline = ContinuousClock.now + .seconds(120)
+        while await status(of: nodeIndex) == nil {
+            guard nodes[nodeIndex].isRunning, ContinuousClock.now < deadline, await pause(.milliseconds(20)) else {
+                return false
+            }
+        }
+        return true
+    }
+
     /// Queries all nodes concurrently. An element is nil if that node does not respond.
     public func statuses() async -> [ReplicaStatus?] {
         await withTaskGroup(of: (Int, ReplicaStatus?).self) { group in

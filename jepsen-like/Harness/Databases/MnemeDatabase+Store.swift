@@ -16,7 +16,10 @@ extension MnemeDatabase {
             await MnemeDatabase.send(
                 .post(
                     "/api/v1/memories",
-                    ["title": .string(element), "content": .string("of \(set)"), "namespace": .string(set)]),
+                    [
+                        "title": .string(element), "content": .string(MnemeDatabase.content(of: element)),
+                        "namespace": .string(set),
+                    ]),
                 on: connection)
         case .elements(let set): await elements(of: set, connection)
         }
@@ -57,8 +60,16 @@ extension MnemeDatabase {
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes),
             let rows = body["memories"]?.arrayValue
         else { return MnemeDatabase.unexpected(response) }
-        return .ok(.array(rows.compactMap { $0["title"] }), version: nil, index: MnemeDatabase.index(response))
+        // A memory with another content becomes an element that nobody added.
+        let elements = rows.map { row -> JSONValue in
+            let title = row["title"]?.stringValue ?? ""
+            let content = row["content"]?.stringValue ?? ""
+            return .string(content == MnemeDatabase.content(of: title) ? title : "\(title) with the content \(content)")
+        }
+        return .ok(.array(elements), version: nil, index: MnemeDatabase.index(response))
     }
+
+    private static func content(of element: String) -> String { "the element \(element)" }
 
     private static func target(_ key: String) -> String {
         "/cluster/v1/registers/" + QueryString.percentEncoded(key)
@@ -142,24 +153,11 @@ extension MnemeDatabase {
         return .ok(body, version: version(response), index: index(response))
     }
 
-    /// Classifies an unexpected response to a read. A 5xx status counts as a failure. Any other becomes a successful
-    /// read of the response text, which every checker will flag as a wrong value.
+    /// Classifies an unexpected response to a read. A 5xx status or a rate limit counts as a failure. Any other becomes
+    /// a successful read of the response text, which every checker will flag as a wrong value.
     static func unexpected(_ response: HTTPResponse) -> OperationResult {
         let text = "\(response.status) \(response.bodyText.prefix(200))"
-        return response.status >= 500 ? .failed(text) : .ok(.string(text), version: nil, index: index(response))
-    }
-
-    /// Reads all pages of a list into one array. The list must not change in the meantime.
-    static func readAll(_ target: String, _ field: String, on connection: NodeConnection) async -> OperationResult {
-        var rows: [JSONValue] = []
-        var cursor = ""
-        while true {
-            let page = ClientRequest(method: "GET", target: "\(target)&cursor=\(QueryString.percentEncoded(cursor))")
-            let result = await read(page, on: connection)
-            guard case .ok(let body, _, let index) = result, let found = body[field]?.arrayValue else { return result }
-            rows += found
-            guard let next = body["next"]?.stringValue else { return .ok(.array(rows), version: nil, index: index) }
-            cursor = next
-        }
+        if response.status >= 500 || response.status == 429 { return .failed(text) }
+        return .ok(.string(text), version: nil, index: index(response))
     }
 }

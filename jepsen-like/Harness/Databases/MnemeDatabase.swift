@@ -64,7 +64,7 @@ public final class MnemeDatabase: Database {
     /// Unique per run, because a port may recently have belonged to another cluster's node whose peers still connect to
     /// it.
     let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
-    private let guardian: CleanupGuardian
+    let guardian: CleanupGuardian
     private let httpPorts: [Int]
     /// The ports on which the nodes actually listen for their peers.
     let raftPorts: [Int]
@@ -209,11 +209,7 @@ public final class MnemeDatabase: Database {
         let request = ClientRequest(method: "GET", target: "/cluster/v1/status")
         // A node that cannot confirm its readiness responds after 0.8 s, and another poll may be ahead of this one.
         guard let body = await json(request, nodeIndex, within: .seconds(2)) else { return nil }
-        let number = { (key: String) in UInt64(body[key]?.integerValue ?? 0) }
-        let role = body["role"]?.stringValue ?? "unknown"
-        return ReplicaStatus(
-            node: name(of: nodeIndex), isLeader: role == "leader", role: role, term: number("term"),
-            committed: number("commit_index"), applied: number("applied_index"), digest: body["digest"]?.stringValue)
+        return ReplicaStatus(mneme: body, node: name(of: nodeIndex))
     }
 
     /// Sends a request that is not recorded in the history. Returns the JSON body, or nil unless the status is 200.
@@ -227,5 +223,16 @@ public final class MnemeDatabase: Database {
             return nil
         }
         return JSONValue(bytes: response.bodyBytes)
+    }
+}
+
+extension ReplicaStatus {
+    /// - Parameter body: The response to `GET /cluster/v1/status`.
+    init(mneme body: JSONValue, node: String) {
+        let number = { (key: String) in UInt64(clamping: body[key]?.integerValue ?? 0) }
+        let role = body["role"]?.stringValue ?? "unknown"
+        self.init(
+            node: node, isLeader: role == "leader", role: role, term: number("term"), committed: number("commit_index"),
+            applied: number("applied_index"), digest: body["digest"]?.stringValue)
     }
 }

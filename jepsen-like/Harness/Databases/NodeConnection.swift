@@ -9,11 +9,17 @@ import NIOPosix
 /// own fault.
 public actor NodeConnection {
     public nonisolated let endpoint: Endpoint
+    private let key: String?
     private let eventLoop: any EventLoop
     private var connection: HTTPConnection?
 
-    public init(_ endpoint: Endpoint, eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton) {
+    /// - Parameter key: The API key to send with every request.
+    public init(
+        _ endpoint: Endpoint, key: String? = nil,
+        eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
+    ) {
         self.endpoint = endpoint
+        self.key = key
         eventLoop = eventLoopGroup.next()
     }
 
@@ -21,6 +27,8 @@ public actor NodeConnection {
 
     /// Sends the request, connecting first if needed, and returns the response whatever its status.
     public func send(_ request: ClientRequest, within limit: Duration) async throws(ExchangeError) -> HTTPResponse {
+        var request = request
+        if let key { request.headers.append(.init("X-API-Key", key)) }
         let bytes: ByteBuffer
         do throws(ClientError) { bytes = try request.encoded(for: endpoint) } catch {
             throw .malformed("the harness built an invalid request: \(error)")
@@ -38,7 +46,7 @@ public actor NodeConnection {
 
     private func opened() async throws(ExchangeError) -> HTTPConnection {
         if let connection, connection.isActive { return connection }
-        let limits = HTTPConnection.Limits(connectTimeoutMilliseconds: 500)
+        let limits = HTTPConnection.Limits(connectTimeoutMilliseconds: endpoint.isLoopback ? 500 : 3_000)
         do {
             let fresh = try await HTTPConnection.connect(to: endpoint, on: eventLoop, limits: limits).get()
             connection = fresh

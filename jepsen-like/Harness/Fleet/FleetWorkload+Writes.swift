@@ -11,8 +11,6 @@ extension FleetWorkload {
     private static let registersAtOnce = 6
     /// One use of a register in this many creates a new one, so that each has a history that can be searched.
     private static let usesPerRegister = 120
-    /// The number of recent writes that may be sent again. The oldest of them is several moves old.
-    private static let repeatable = 200
 
     static func memory(_ title: String, _ content: String, in namespace: String) -> JSONObject {
         JSONObject([("title", .string(title)), ("content", .string(content)), ("namespace", .string(namespace))])
@@ -89,30 +87,11 @@ extension FleetWorkload {
         await send("delete", .null, ClientRequest(method: "DELETE", target: "\(memories)/\(id(memory))"), &worker)
     }
 
-    /// Sends a write until its outcome is known, and saves an acknowledged one for `sendAgain`.
     /// - Returns: The response body, or nil unless the write was acknowledged.
     @discardableResult
     private static func send(
         _ function: String, key: String? = nil, _ input: JSONValue, _ request: ClientRequest, _ worker: inout Worker
     ) async -> JSONValue? {
-        var request = request
-        request.idempotencyKey = worker.freshKey()
-        let (sender, nodeIndex) = (worker, worker.nextNode())
-        let result = await worker.perform(function, key: key, input, at: nodeIndex, summarize: { _ in input }) { _ in
-            await sender.sendUntilKnown(request, from: nodeIndex)
-        }
-        guard case .ok(let body, _, _) = result else { return nil }
-        worker.bed.sentWrites.withLock { $0 = $0.suffix(repeatable - 1) + [(request, essence(of: body))] }
-        return body
+        await worker.change(function, key: key, input, request) { _ in input }
     }
-
-    /// Repeats an acknowledged write. If it took effect again, a register would return to an earlier value.
-    static func sendAgain(_ worker: inout Worker) async {
-        let sent = worker.bed.sentWrites.withLock { $0 }
-        guard let (request, answer) = sent.randomElement(using: &worker.rng) else { return }
-        await worker.perform("again", answer, summarize: essence) { await MnemeDatabase.send(request, on: $0) }
-    }
-
-    /// The fields of a write's response that a move does not change.
-    private static func essence(of body: JSONValue) -> JSONValue { [body["id"] ?? .null, body["deleted"] ?? .null] }
 }

@@ -85,7 +85,7 @@ public struct FleetWorkload: Workload {
         switch Int.random(in: 0..<20, using: &worker.rng) {
         case 0..<11: await Self.useRegister(&worker)
         case 11..<12: await Self.storeAndDelete(&worker)
-        case 12..<14: await Self.sendAgain(&worker)
+        case 12..<14: await worker.sendAgain()
         default: await Self.look(worker.rng.pick(View.allCases), &worker)
         }
     }

@@ -20,7 +20,6 @@ public struct CutElectionNemesis: Nemesis {
     public let summary = "all nodes lose power during an election in which no disk sync completes"
     public let holdMilliseconds = 0...200
     private static let stallMilliseconds: UInt64 = 5_000
-    private static let startLimit = Duration.seconds(5)
     public init() {}
 
     public func skipReason(in bed: TestBed) async -> String? {
@@ -44,13 +43,13 @@ public struct CutElectionNemesis: Nemesis {
         return InjectedFault(nodes: everybody) { () async throws(HarnessError) in
             for nodeIndex in everybody { try await mneme.start(nodeIndex) }
             try await mneme.waitUntilSettled(everybody, within: .seconds(60))
-            guard result.stalls > 0 || result.loss.evidence != nil else { return nil }
+            guard result.stalls > 0 else { return nil }
             return ["syncs_stalled": .integer(Int64(result.stalls)), "lost": result.loss.evidence ?? .null]
         }
     }
 
     /// Performs steps 1 to 3.
-    /// - Returns: Nil if the old leader did not restart in time. The links are then already healed.
+    /// - Returns: Nil if a node did not start. The links are then already healed.
     private static func elect(
         _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ rng: inout SplitMix64
     ) async throws(HarnessError) -> (loss: UnsyncedLoss, stalls: UInt64)? {
@@ -63,12 +62,9 @@ public struct CutElectionNemesis: Nemesis {
         await proxy.set(own, LinkRule(cut: .hold))
         try await mneme.nodes[leader].kill()
         try await mneme.start(leader)
-        let deadline = ContinuousClock.now + startLimit
-        while await mneme.status(of: leader) == nil {
-            guard ContinuousClock.now < deadline, await pause(.milliseconds(20)) else {
-                await proxy.set(links, .open)
-                return nil
-            }
+        for nodeIndex in everybody where await !mneme.awaitResponse(of: nodeIndex) {
+            await proxy.set(links, .open)
+            return nil
         }
         var before: UInt64 = 0
         for nodeIndex in everybody {

@@ -8,7 +8,7 @@ import Randomness
 ///  2. The leader is killed. The next leader has the write in its log but does not know that it is committed.
 ///  3. The new leader must not serve reads until it commits an entry of its own term, which takes two more messages.
 ///
-/// The evidence is a new process id and the number of messages that the proxy delayed.
+/// The evidence is a successor, a new process id and the number of messages that the proxy delayed.
 public struct LameHandoverNemesis: Nemesis {
     public let name = "lame-handover"
     public let summary = "every link is slow, and the leader is killed"
@@ -40,10 +40,11 @@ public struct LameHandoverNemesis: Nemesis {
             throw error
         }
         return InjectedFault(nodes: [leader]) { () async throws(HarnessError) in
+            let successor = await bed.database.awaitLeader(among: Array(0..<count), within: .seconds(10))
             let disturbed = await proxy.disturbed(on: links) - before
             await proxy.set(links, .open)
             try await bed.database.start(leader)
-            guard disturbed > 0, bed.database.nodes[leader].processID != killed else { return nil }
+            guard disturbed > 0, successor != nil, bed.database.nodes[leader].processID != killed else { return nil }
             return ["killed": .integer(Int64(killed)), "messages_delayed": .integer(Int64(disturbed))]
         }
     }

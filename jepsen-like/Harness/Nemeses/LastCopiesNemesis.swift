@@ -13,14 +13,12 @@ struct CopyRoles: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil for an even node count, where the witness and the lagging nodes would not form a majority.
-    init?(count: Int, leader: Int, _ rng: inout SplitMix64) {
+    init?(count: Int, leader: Int, witnessLeads: Bool, _ rng: inout SplitMix64) {
         guard count >= 3, count % 2 == 1 else { return nil }
         let followers = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         laggards = followers.prefix(count / 2).sorted()
         let holders = [leader] + followers.dropFirst(count / 2)
-        // Pick the leader half of the time, because leaders and followers track the durability of their logs in
-        // different code.
-        let witness = rng.chance(1, of: 2) ? leader : rng.pick(Array(holders.dropFirst()))
+        let witness = witnessLeads ? leader : rng.pick(Array(holders.dropFirst()))
         self.witness = witness
         others = holders.filter { $0 != witness }.sorted()
     }
@@ -39,12 +37,13 @@ struct CopyRoles: Hashable, Sendable {
 /// 4. The witness restarts and forms a majority with the lagging nodes. It must have every acknowledged write, or must
 ///    not become leader.
 ///
-/// Only the witness's disk may be faulty.
+/// The fault lasts until that majority has elected a leader, however slowly the witness starts. It is proven only by
+/// that election, and by a write that was acknowledged without the lagging nodes. Only the witness's disk may be faulty.
 public struct LastCopiesNemesis: Nemesis {
     /// The fault on the witness's disk.
     public enum DiskFault: String, Sendable, CaseIterable {
         case well
-        /// Syncs stall for less than half an election timeout, because a write may have to wait for two syncs.
+        /// Syncs are slow, and then hang. Nothing may be acknowledged that waits for a hanging one.
         case stall
         case syncError = "sync-error"
         case full
@@ -55,7 +54,9 @@ public struct LastCopiesNemesis: Nemesis {
     }
     public let name: String
     public let summary: String
-    public let holdMilliseconds = 2_800...3_200
+    public let holdMilliseconds = 800...1_200
+    /// Leaders and followers track the durability of their logs in different code, so each is the witness in turn.
+    public var provenMin: Int { diskFault == .stall ? 2 : 1 }
     private let diskFault: DiskFault?
 
     /// - Parameter diskFault: The disk fault to inject, or nil to pick a random one each time.
@@ -74,13 +75,23 @@ public struct LastCopiesNemesis: Nemesis {
 
     public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
-            Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader(),
-            let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &rng)
+            Targets.running(bed).count == mneme.nodes.count
+        else { return nil }
+        try await mneme.waitUntilAllSettled(within: .seconds(120))
+        let witnessLeads = provenMin == 2 ? bed.remembered(name).count % 2 == 1 : rng.chance(1, of: 2)
+        guard let leader = await mneme.leader(),
+            let roles = CopyRoles(count: mneme.nodes.count, leader: leader, witnessLeads: witnessLeads, &rng)
         else { return nil }
         // `full` simulates a copy-on-write disk that fails an append partway. That stops the node, which small-disk
         // runs do not allow.
         let diskFault = diskFault ?? rng.pick(DiskFault.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
         let links = Link.all(of: mneme.nodes.count)
+        await proxy.set(Link.around(roles.laggards, of: mneme.nodes.count), LinkRule(cut: .drop))
+        await pause(.milliseconds(300))
+        guard await bed.awaitAcknowledgedChange(within: .seconds(10)), await mneme.leader() == leader else {
+            await proxy.set(links, .open)
+            return nil
+        }
         let harm: [(String, JSONValue)]
         do throws(HarnessError) {
             harm = try await Self.injectFaults(roles, diskFault, mneme, proxy, shims, &rng)
@@ -93,27 +104,28 @@ public struct LastCopiesNemesis: Nemesis {
         let isDamaged = harm.contains { $0.0 == "damage" }
         // A node with a damaged log may either behave correctly or refuse to start. Without damage it must start.
         if isDamaged { mneme.nodes[roles.witness].allowExit() }
-        let detail: JSONValue = ["disk": .string(diskFault.rawValue), "led": .bool(roles.witness == leader)]
+        let elected =
+            await mneme.awaitResponse(of: roles.witness)
+            ? await mneme.awaitLeader(among: roles.laggards + [roles.witness], within: .seconds(isDamaged ? 3 : 15))
+            : nil
+        let detail: JSONValue = ["disk": .string(diskFault.rawValue), "led": .bool(witnessLeads)]
         return InjectedFault(nodes: [roles.witness], detail: detail) { () async throws(HarnessError) in
             await proxy.set(links, .open)
             var evidence = harm
-            if isDamaged {
-                let hasRefused = try await mneme.repair(roles.witness)
-                evidence.append(("refused_to_start", .bool(hasRefused)))
-            }
-            try await mneme.waitUntilSettled(Array(mneme.nodes.indices), within: .seconds(60))
-            return evidence.isEmpty ? nil : .object(JSONObject(evidence))
+            if isDamaged { evidence.append(("refused_to_start", .bool(try await mneme.repair(roles.witness)))) }
+            try await mneme.waitUntilAllSettled(within: .seconds(60))
+            guard !harm.isEmpty, elected != nil || isDamaged else { return nil }
+            bed.remember(name, detail)
+            return JSONValue.object(JSONObject(evidence)).adding("elected", elected.map { .string($0.node) })
         }
     }
 
-    /// Performs steps 1 to 3 and returns the evidence.
+    /// Performs steps 2 and 3 and returns the evidence.
     private static func injectFaults(
         _ roles: CopyRoles, _ diskFault: DiskFault, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
         _ rng: inout SplitMix64
     ) async throws(HarnessError) -> [(String, JSONValue)] {
         let count = mneme.nodes.count
-        await proxy.set(Link.around(roles.laggards, of: count), LinkRule(cut: .drop))
-        await pause(.milliseconds(300))
         let before = try shims.diskCounters(roles.witness)
         if let faults = faults(of: diskFault, &rng) {
             // The node is allowed to exit when its disk fails.
@@ -123,6 +135,12 @@ public struct LastCopiesNemesis: Nemesis {
         if diskFault == .newFile {
             await growLog(of: roles.witness, mneme)
         } else {
+            if diskFault == .stall {
+                await pause(.milliseconds(600))
+                var hanging = disk_shim_faults()
+                hanging.sync_stall_milliseconds = 60_000
+                try shims.setDisk(roles.witness, hanging)
+            }
             await pause(.milliseconds(1_200))
         }
         mneme.nodes[roles.witness].killWithoutWaiting()

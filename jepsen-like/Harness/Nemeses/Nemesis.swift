@@ -30,6 +30,8 @@ public protocol Nemesis: Sendable {
     var summary: String { get }
     /// The range of time for which the fault stays active before it is healed.
     var holdMilliseconds: ClosedRange<Int> { get }
+    /// How often the fault must take effect in a run.
+    var provenMin: Int { get }
     /// Returns the reason why this run cannot inject the fault, or nil if it can.
     func skipReason(in bed: TestBed) async -> String?
     /// Injects the fault, or returns nil if there is currently no suitable target.
@@ -38,6 +40,7 @@ public protocol Nemesis: Sendable {
 
 extension Nemesis {
     public var holdMilliseconds: ClosedRange<Int> { 300...4_000 }
+    public var provenMin: Int { 1 }
     public func skipReason(in bed: TestBed) async -> String? { nil }
 
     func needsMneme(_ bed: TestBed) -> String? {

@@ -12,6 +12,7 @@ public struct KillNemesis: Nemesis {
     public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         guard !nodeIndices.isEmpty else { return nil }
+        let wasServing = await Targets.anyResponds(nodeIndices, bed)
         let before = nodeIndices.map { bed.database.nodes[$0].processID }
         if bed.sabotage != .deadTargets {
             for nodeIndex in nodeIndices { bed.database.nodes[nodeIndex].killWithoutWaiting() }
@@ -21,7 +22,7 @@ public struct KillNemesis: Nemesis {
             for nodeIndex in nodeIndices { try await bed.database.start(nodeIndex) }
             let after = nodeIndices.map { bed.database.nodes[$0].processID }
             let isNew = zip(before, after).allSatisfy { $0 != nil && $0 != $1 }
-            return isNew ? ["killed": .array(before.map { .integer(Int64($0 ?? 0)) })] : nil
+            return isNew && wasServing ? ["killed": .array(before.map { .integer(Int64($0 ?? 0)) })] : nil
         }
     }
 }
@@ -38,6 +39,7 @@ public struct StopNemesis: Nemesis {
         let running = Targets.running(bed).shuffled(using: &rng)
         let nodeIndices = isRolling ? running : await Targets.one(bed, &rng).map { [$0] } ?? []
         guard let first = nodeIndices.first else { return nil }
+        let wasServing = await Targets.anyResponds(nodeIndices, bed)
         var exits: [JSONValue] = []
         for nodeIndex in nodeIndices.dropFirst() {
             exits.append(try await Self.stop(nodeIndex, bed))
@@ -50,7 +52,7 @@ public struct StopNemesis: Nemesis {
         return InjectedFault(nodes: nodeIndices, detail: ["rolling": .bool(isRolling)]) {
             () async throws(HarnessError) in
             try await bed.database.start(first)
-            return ["exits": .array(ended)]
+            return wasServing ? ["exits": .array(ended)] : nil
         }
     }
 
@@ -77,12 +79,13 @@ public struct PauseNemesis: Nemesis {
 
     public func inject(_ bed: TestBed, _ rng: inout SplitMix64) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
+        let wasServing = await Targets.anyResponds(nodeIndices, bed)
         let paused = nodeIndices.filter { bed.database.nodes[$0].pause() }
         guard !paused.isEmpty else { return nil }
         return InjectedFault(nodes: paused) { () async throws(HarnessError) in
             let states = paused.map { bed.database.nodes[$0].systemState }
             for nodeIndex in paused { _ = bed.database.nodes[nodeIndex].resume() }
-            return states.allSatisfy { $0 == "T" } ? ["state": "T"] : nil
+            return wasServing && states.allSatisfy { $0 == "T" } ? ["state": "T"] : nil
         }
     }
 }

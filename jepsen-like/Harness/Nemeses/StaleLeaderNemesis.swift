@@ -68,12 +68,13 @@ public struct StaleLeaderNemesis: Nemesis {
         let monitor = Task { await Self.seesTwoLeaders(bed.database) }
         let detail: JSONValue = ["late_ms": .integer(Int64(Self.latestMilliseconds))]
         return InjectedFault(nodes: [leader] + sides.companions, detail: detail) { () async throws(HarnessError) in
+            let successor = await bed.database.awaitLeader(among: sides.others, within: .seconds(10))
             monitor.cancel()
             let hadTwo = await monitor.value
             let disturbed = await proxy.disturbed(on: sides.responseLinks.union(sides.severed)) - before
             await proxy.set(sides.severed, .open)
             await proxy.resetAndHeal(sides.responseLinks)
-            guard disturbed > 0 else { return nil }
+            guard disturbed > 0, successor != nil else { return nil }
             return ["messages_disturbed": .integer(Int64(disturbed)), "two_leaders_at_once": .bool(hadTwo)]
         }
     }

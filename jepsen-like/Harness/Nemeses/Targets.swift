@@ -9,6 +9,12 @@ enum Targets {
         bed.database.nodes.indices.filter { bed.database.nodes[$0].isRunning && !bed.database.nodes[$0].isPaused }
     }
 
+    /// Returns whether any of these nodes responds. A signal to a node that is still starting proves nothing.
+    static func anyResponds(_ nodeIndices: [Int], _ bed: TestBed) async -> Bool {
+        for nodeIndex in nodeIndices where await bed.database.status(of: nodeIndex) != nil { return true }
+        return false
+    }
+
     /// Picks a leader with probability 2/5, and otherwise a random running node.
     static func one(_ bed: TestBed, _ rng: inout SplitMix64) async -> Int? {
         if rng.chance(2, of: 5), let leader = await bed.database.leader(of: rng.pick(bed.database.shards)) {

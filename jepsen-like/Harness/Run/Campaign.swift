@@ -11,7 +11,10 @@ public struct Campaign: Sendable {
     public struct Cell: Sendable {
         public var workload: String
         public var mix: FaultMix
-        public init(workload: String, mix: FaultMix) {
+        /// The size of the cluster, or nil for that of the campaign.
+        public var nodes: Int?
+        public init(workload: String, mix: FaultMix, nodes: Int? = nil) {
+            self.nodes = nodes
             self.workload = workload
             self.mix = mix
         }
@@ -25,12 +28,15 @@ public struct Campaign: Sendable {
         public var failure: String?
         public var started: String
         public var directory: String
+        /// The command line that repeats the run.
+        public var commandLine: String
 
-        public init(cell: Cell, seed: UInt64, started: String, directory: String) {
+        public init(cell: Cell, seed: UInt64, started: String, options: RunOptions) {
             self.cell = cell
             self.seed = seed
             self.started = started
-            self.directory = directory
+            directory = options.directory
+            commandLine = options.commandLine
         }
 
         public var verdict: CheckResult.Validity { result?.verdict ?? .unknown }

@@ -15,7 +15,7 @@ public struct CheckerSuite: Sendable {
     public func check(_ events: [Event]) -> (judgements: [CheckResult], calls: [Call], recoveries: [FaultRecovery]) {
         let calls: [Call]
         do throws(HistoryError) { calls = try Call.pair(events) } catch {
-            var judgement = CheckResult("history")
+            var judgement = CheckResult("history", subject: .harness)
             judgement.addViolation("the history contradicts itself: \(error)")
             return ([judgement], [], [])
         }

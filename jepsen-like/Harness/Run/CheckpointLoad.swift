@@ -27,7 +27,7 @@ struct CheckpointLoad: Sendable {
         }
         writing.cancel()
         await writing.value
-        var result = CheckResult("checkpoints")
+        var result = CheckResult("checkpoints", subject: .harness)
         result.addStatistic("background_checkpoints", total)
         if total == 0 { result.markUnknown("no node ran a background checkpoint") }
         return result

@@ -10,7 +10,7 @@ struct ClientPool: Sendable {
     let options: RunOptions
 
     func work() async -> [Worker] {
-        let meanMilliseconds = 1_000 * Double(options.clients) / Double(options.rate)
+        let meanMilliseconds = 1_000 * workload.operationsPerStep * Double(options.clients) / Double(options.rate)
         return await runConcurrently((0..<options.clients).map(worker)) { worker in
             while !bed.isStoppingClients {
                 let begun = ContinuousClock.now
@@ -27,7 +27,7 @@ struct ClientPool: Sendable {
         let count = options.sabotage == .oneFinalReader ? 1 : bed.database.initialMemberCount
         let readers = (0..<count).map { nodeIndex in
             var worker = workers.first { $0.number == nodeIndex } ?? worker(nodeIndex)
-            worker.pin(to: nodeIndex)
+            worker.beginFinalReads(at: nodeIndex)
             return worker
         }
         return await runConcurrently(readers) { await workload.finish(&$0) }

@@ -27,6 +27,7 @@ public struct FaultMix: Sendable {
         FaultMix(name: "crowded", faults: ["crowded-disk", "kill", "transfer"]),
         FaultMix(name: "copies", faults: ["last-copies", "cut-election", "restored"]),
         FaultMix(name: "members", faults: ["members", "install-cut", "partition", "kill"]),
+        FaultMix(name: "outages", faults: ["power", "partition", "install-cut", "pause"]),
         FaultMix(name: "decay", faults: ["corruption", "clock", "kill"]),
         FaultMix(name: "slow", faults: ["slow-disks", "narrow-link"]),
         FaultMix(name: "hung", faults: ["hung-minority", "hung-majority"]),

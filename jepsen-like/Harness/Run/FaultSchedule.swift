@@ -1,5 +1,4 @@
 import HistoryCheckers
-import JSON
 import Randomness
 import Synchronization
 
@@ -61,7 +60,7 @@ public final class FaultSchedule: Sendable {
         // Cycle through the kinds, reshuffled each round, so that even a short run covers all of them.
         var order: [any Nemesis] = []
         while goal?.shouldContinue(after: results) ?? true {
-            let missing = nemeses.filter { results[$0.name]?.proven ?? 0 == 0 }
+            let missing = nemeses.filter { results[$0.name]?.proven ?? 0 < $0.provenMin }
             if ContinuousClock.now >= deadline {
                 if goal != nil || missing.isEmpty || ContinuousClock.now >= begun + max(time * 3, proofTime) {
                     return
@@ -72,12 +71,14 @@ public final class FaultSchedule: Sendable {
             if order.isEmpty { order = nemeses.shuffled(using: &rng) }
             let nemesis = order.removeLast()
             let hold = Duration.milliseconds(Int.random(in: nemesis.holdMilliseconds, using: &rng))
+            let began = bed.recorder.nanoseconds
             guard let fault = try await nemesis.inject(bed, &rng) else { continue }
-            record(nemesis.name, "start", fault, evidence: nil)
+            let nodes = fault.nodes.map(bed.database.name(of:))
+            bed.recorder.startFault(nemesis.name, nodes: nodes, began: began, detail: fault.detail, evidence: nil)
             await pause(hold)
             // Heal even after cancellation, because a paused node must be resumed before the run can clean up.
             let evidence = try await fault.undo()
-            record(nemesis.name, "stop", fault, evidence: evidence)
+            bed.recorder.endFault(nemesis.name, nodes: nodes, detail: fault.detail, evidence: evidence)
             tallies.withLock { tallies in
                 tallies[nemesis.name, default: Tally()].injected += 1
                 if evidence != nil { tallies[nemesis.name, default: Tally()].proven += 1 }
@@ -85,19 +86,9 @@ public final class FaultSchedule: Sendable {
         }
     }
 
-    private func record(_ kind: String, _ phase: String, _ fault: InjectedFault, evidence: JSONValue?) {
-        bed.recorder.nemesis(
-            phase == "start" ? kind : "end-\(kind)",
-            [
-                "kind": .string(kind), "phase": .string(phase),
-                "nodes": .array(fault.nodes.map { .string(bed.database.name(of: $0)) }), "detail": fault.detail,
-                "evidence": evidence ?? .null,
-            ])
-    }
-
     /// Reports the run as inconclusive if a requested fault was skipped or never proven.
     public func check(skippedCountsAsDone: Bool = false) -> CheckResult {
-        var judgement = CheckResult("faults")
+        var judgement = CheckResult("faults", subject: .harness)
         for (name, reason) in skipped where !skippedCountsAsDone {
             judgement.markUnknown("\(name) was skipped: \(reason)")
         }
@@ -108,9 +99,9 @@ public final class FaultSchedule: Sendable {
                 (nemesis.name, ["strikes": .integer(Int64(tally.injected)), "proven": .integer(Int64(tally.proven))]))
             if tally.injected == 0 {
                 judgement.markUnknown("\(nemesis.name) was never scheduled")
-            } else if tally.proven == 0 {
+            } else if tally.proven < nemesis.provenMin {
                 judgement.markUnknown(
-                    "\(nemesis.name) was injected \(tally.injected) times, with no evidence that it took effect")
+                    "\(nemesis.name) was injected \(tally.injected) times, and took effect \(tally.proven) times")
             }
         }
         if let doubt = goal?.shortfall(after: found) { judgement.markUnknown(doubt) }

@@ -10,17 +10,21 @@ enum HarnessChecker {
     private static let shortestNanoseconds: Int64 = 20_000
 
     static func check(
-        _ events: [Event], _ calls: [Call], _ database: any Database, _ schedule: FaultSchedule, _ options: RunOptions
+        _ events: [Event], _ calls: [Call], _ database: any Database, _ readers: [Worker], _ schedule: FaultSchedule?,
+        _ options: RunOptions
     ) -> CheckResult {
-        var judgement = CheckResult("harness")
-        let skipped = Set(schedule.skipped.map(\.name))
-        for fault in options.faults where schedule.results[fault]?.proven ?? 0 == 0 {
+        var judgement = CheckResult("harness", subject: .harness)
+        let skipped = Set(schedule?.skipped.map(\.name) ?? [])
+        for fault in options.faults where schedule?.results[fault]?.proven ?? 0 == 0 {
             judgement.markUnknown(
                 """
                 \(fault) was requested but \
                 \(skipped.contains(fault) ? "is not supported here" : "has no evidence of taking effect")
                 """
             )
+        }
+        for reader in readers where reader.hasGivenUp {
+            judgement.markUnknown("\(database.name(of: reader.home)) stopped responding during the final reads")
         }
         if let final = events.firstIndex(where: { $0.process == Event.nemesis && $0.function == "final" }) {
             let read = Set(calls.filter { $0.invoked > final && $0.outcome == .ok }.compactMap(\.node))

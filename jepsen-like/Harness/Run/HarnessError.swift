@@ -19,6 +19,11 @@ func mappingToolErrors<Value>(_ body: () throws(ToolError) -> Value) throws(Harn
     do throws(ToolError) { return try body() } catch { throw HarnessError(error) }
 }
 
+/// Returns the value or the error of `body`.
+func attempt<Value>(_ body: () async throws(HarnessError) -> Value) async -> Result<Value, HarnessError> {
+    do throws(HarnessError) { return .success(try await body()) } catch { return .failure(error) }
+}
+
 /// Sleeps for the duration, and returns false if the task was cancelled.
 @discardableResult
 func pause(_ duration: Duration) async -> Bool {

@@ -17,12 +17,14 @@ public final class Recorder: Sendable {
         var failure: String?
     }
 
+    let header: JSONObject
     private let begun = ContinuousClock.now
     private let descriptor: Int32
     private let state = Mutex(State())
 
     /// Creates the history file at `path`, replacing an existing one. The header becomes its first line.
     public init(path: String, header: JSONObject) throws(HarnessError) {
+        self.header = header
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw HarnessError("cannot create \(path): \(String(cString: strerror(errno)))") }
         state.withLock { $0.unwritten = RunHistory.headerLine(header) }
@@ -61,6 +63,25 @@ public final class Recorder: Sendable {
     /// Records an action or observation of the nemesis.
     public func nemesis(_ function: String, _ value: JSONValue) {
         record(Event(process: Event.nemesis, nanoseconds: 0, kind: .info, function: function, value: value))
+    }
+
+    /// Records that a fault is in effect.
+    /// - Parameter began: When its first step was taken, in nanoseconds.
+    func startFault(_ kind: String, nodes: [String], began: Int64, detail: JSONValue = .null, evidence: JSONValue?) {
+        nemesis(kind, Self.fault(kind, "start", nodes, detail, evidence).adding("began", .integer(began)))
+    }
+
+    func endFault(_ kind: String, nodes: [String], detail: JSONValue = .null, evidence: JSONValue?) {
+        nemesis("end-\(kind)", Self.fault(kind, "stop", nodes, detail, evidence))
+    }
+
+    private static func fault(
+        _ kind: String, _ phase: String, _ nodes: [String], _ detail: JSONValue, _ evidence: JSONValue?
+    ) -> JSONValue {
+        [
+            "kind": .string(kind), "phase": .string(phase), "nodes": .strings(nodes), "detail": detail,
+            "evidence": evidence ?? .null,
+        ]
     }
 
     public var events: [Event] { state.withLock { $0.events } }

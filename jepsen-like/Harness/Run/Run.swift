@@ -4,20 +4,6 @@ import HistoryCheckers
 import JSON
 import Report
 
-/// The checkers' results and the operation and fault counts of a finished run.
-public struct RunResult: Sendable {
-    public var options: RunOptions
-    public var judgements: [CheckResult]
-    public var recoveries: [FaultRecovery]
-    public var faults: [String: FaultSchedule.Tally]
-    public var calls: Int
-    public var acknowledged: Int
-    /// The number of operations with an unknown outcome.
-    public var unknown: Int
-
-    public var verdict: CheckResult.Validity { judgements.overallValidity }
-}
-
 /// One test run: starts a cluster, runs a workload under faults, heals the cluster, reads it a final time and checks
 /// the history.
 ///
@@ -32,17 +18,14 @@ public struct Run: Sendable {
         self.log = log
     }
 
-    /// Performs the run, and writes its history and report to the run's directory.
+    /// Performs the run, and writes its history and report to the run's directory, which must be empty.
     /// - Throws: If the harness itself fails. A failure of the database is returned in the result instead.
     public func run() async throws(HarnessError) -> RunResult {
         if let problem = options.validationError() { throw HarnessError(problem) }
         let workload = try Workloads.named(options.workload)
         if workload.shardCount > 1, let problem = options.fleetError() { throw HarnessError(problem) }
         let data = options.directory + "/data"
-        try RunDirectory.remove(data)
         try RunDirectory.make(data)
-        // Remove the output of an earlier run with the same name, which could be mistaken for this run's.
-        for name in ["history.jsonl", "report.html"] { try RunDirectory.remove("\(options.directory)/\(name)") }
         let guardian = try CleanupGuardian(
             listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
         var namespaces: NetworkNamespaces?
@@ -58,7 +41,7 @@ public struct Run: Sendable {
             if workload.isInMesh { mesh = try await StoreMesh(options, directory: data + "/mesh", guardian: guardian) }
             let database = try await makeDatabase(data, guardian, namespaces, mesh)
             outcome = await attempt { [mesh] () async throws(HarnessError) in
-                try await run(workload, database, guardian, mesh)
+                try await run(workload, database, mesh)
             }
             await database.stop()
         } catch {
@@ -75,17 +58,10 @@ public struct Run: Sendable {
         if case .failure(let error) = outcome, error.isFinding {
             var recovery = CheckResult("recovery")
             recovery.addViolation(error.description)
-            return RunResult(
-                options: options, judgements: [recovery], recoveries: [], faults: [:], calls: 0, acknowledged: 0,
-                unknown: 0)
+            let summary = TerminalReport(history: RunHistory(), judgements: [recovery])
+            return RunResult(options: options, judgements: [recovery], summary: summary)
         }
         return try outcome.get()
-    }
-
-    private func attempt<Value>(
-        _ body: () async throws(HarnessError) -> Value
-    ) async -> Result<Value, HarnessError> {
-        do throws(HarnessError) { return .success(try await body()) } catch { return .failure(error) }
     }
 
     private func makeDatabase(
@@ -129,14 +105,15 @@ public struct Run: Sendable {
     // MARK: Phases of a run
 
     private func run(
-        _ workload: any Workload, _ database: any Database, _ guardian: CleanupGuardian, _ mesh: StoreMesh?
+        _ workload: any Workload, _ database: any Database, _ mesh: StoreMesh?
     ) async throws(HarnessError) -> RunResult {
         if let problem = workload.unsupportedReason(with: database) { throw HarnessError(problem) }
         let recorder = try Recorder(path: options.directory + "/history.jsonl", header: try await header(database))
+        var proxy: LyingProxy?
+        if let lie = options.lie { proxy = try await LyingProxy(lie, before: ClientAccess(to: database)) }
         let bed = TestBed(
-            database: database, recorder: recorder, guardian: guardian, seed: options.seed,
-            directory: options.directory + "/data", sabotage: options.sabotage,
-            isClientBroken: options.clientMutant, mesh: mesh)
+            database: database, recorder: recorder, seed: options.seed, directory: options.directory + "/data",
+            access: proxy?.access, sabotage: options.sabotage, isClientBroken: options.clientMutant, mesh: mesh)
         let disks = try SmallDisks(options, bed)
         try await begin(workload, bed, disks)
 
@@ -152,13 +129,15 @@ public struct Run: Sendable {
         async let probing: Void = ServiceMonitor(bed: bed, faults: options.faults)?.run() ?? ()
         async let checkpoints = options.usesDefaultSettings ? [CheckpointLoad(bed: bed).run()] : []
         await pause(.seconds(1))
+        let lying = proxy?.start(seconds: options.seconds)
         let injecting = await attempt { () async throws(HarnessError) in
             try await schedule.run(for: .seconds(options.seconds), proofTime: options.proofTime)
         }
         bed.stopClients()
+        lying?.cancel()
         await probing
         let checkpointResults = await checkpoints
-        var workers = await working
+        let workers = await working
         log("healing the cluster and running the final reads")
         var recovery = CheckResult("recovery")
         do throws(HarnessError) {
@@ -175,14 +154,18 @@ public struct Run: Sendable {
             throw error
         }
         recorder.nemesis("final", [:])
-        workers = await ClientPool(bed: bed, workload: workload, options: options).finish(workers)
-        let last = await [FleetCensus.check(bed), Convergence.check(bed), disks?.check(bed)].compactMap(\.self)
+        let readers = await ClientPool(bed: bed, workload: workload, options: options).finish(workers)
+        let last = await [FleetCensus.check(bed), Convergence.check(bed), disks?.check(bed), proxy?.check()]
         bed.end()
         await monitoring
         await bed.stopReceivers()
         let ends = await checkCleanShutdown(database.nodes + (mesh?.single.nodes ?? []))
-        return try await check(
-            workload, bed, schedule, [recovery, monitor.check(), ends] + last + checkpointResults)
+        log("checking \(recorder.events.count) events")
+        let others = await [recovery, monitor.check(), ends] + last.compactMap(\.self) + checkNodes(bed)
+        let faults = schedule.check(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone)
+        return try RunResult(
+            checking: workload, bed, options, readers: readers, schedule: schedule,
+            others: others + checkpointResults + [faults])
     }
 
     private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {
@@ -235,65 +218,21 @@ public struct Run: Sendable {
         return judgement
     }
 
-    private func header(_ database: any Database) async throws(HarnessError) -> JSONObject {
-        var capabilities = JSONObject()
-        capabilities["proxy"] = .bool(database.proxy != nil)
-        capabilities["namespaces"] = .bool(options.usesNamespaces)
-        let builds = try await TestedBuilds.names(options)
-        return JSONObject([
-            ("builds", .array(builds.map { .string($0) })), ("kernel", .string(try await TestedBuilds.kernel())),
-            ("database", .string(database.name)), ("workload", .string(options.workload)),
-            ("nemesis", .array(options.faults.map { .string($0) })),
-            ("seed", .integer(Int64(bitPattern: options.seed))),
-            ("nodes", .array(database.nodes.map { .string($0.name) })), ("seconds", .integer(Int64(options.seconds))),
-            ("rate", .integer(Int64(options.rate))), ("clients", .integer(Int64(options.clients))),
-            ("started", .string(ISO8601DateFormatter().string(from: Date()))),
-            ("capabilities", .object(capabilities)), ("command", .string(options.command)),
-        ])
-    }
-
-    // MARK: Checking
-
-    private func check(
-        _ workload: any Workload, _ bed: TestBed, _ schedule: FaultSchedule, _ others: [CheckResult]
-    ) async throws(HarnessError) -> RunResult {
-        log("checking \(bed.recorder.events.count) events")
-        let events = options.sabotage == .blindJudges ? [] : bed.recorder.events
-        let history = CheckerSuite(workload: workload, sabotage: options.sabotage)
-        var (judgements, calls, recoveries) = history.check(events)
-        judgements += others
-        judgements.append(schedule.check(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone))
-        judgements.append(NodeLogs.check(bed.database.nodes + (bed.mesh?.processes ?? [])))
+    /// Checks the nodes' logs, and the messages between them.
+    private func checkNodes(_ bed: TestBed) async -> [CheckResult] {
+        let logs = NodeLogs.check(bed.database.nodes + (bed.mesh?.processes ?? []))
         // With TLS the proxy cannot read messages, so a passing wire check would be misleading.
-        if let proxy = bed.database.proxy, !options.usesTLS {
-            var wire = CheckResult("wire")
-            for violation in await proxy.violations() { wire.addViolation(violation) }
-            judgements.append(wire)
-        }
-        judgements.append(HarnessChecker.check(events, calls, bed.database, schedule, options))
-        try bed.recorder.finish(.array(judgements.map(\.json)))
-        try writeReport(bed.recorder, judgements, schedule)
-        return RunResult(
-            options: options, judgements: judgements, recoveries: recoveries, faults: schedule.results,
-            calls: calls.count, acknowledged: calls.count { $0.outcome == .ok },
-            unknown: calls.count { $0.outcome == .unknown })
+        guard let proxy = bed.database.proxy, !options.usesTLS else { return [logs] }
+        var wire = CheckResult("wire")
+        for violation in await proxy.violations() { wire.addViolation(violation) }
+        return [logs, wire]
     }
 
-    private func writeReport(
-        _ recorder: Recorder, _ judgements: [CheckResult], _ schedule: FaultSchedule
-    ) throws(HarnessError) {
-        let path = options.directory + "/history.jsonl"
-        guard let bytes = FileManager.default.contents(atPath: path) else { throw HarnessError("cannot read \(path)") }
-        var history: RunHistory
-        do throws(HistoryError) { history = try RunHistory(jsonLines: [UInt8](bytes)) } catch {
-            throw HarnessError("the history cannot be read back: \(error)")
-        }
-        history.header["skipped"] = .array(
-            schedule.skipped.map { ["nemesis": .string($0.name), "reason": .string($0.reason)] })
-        let html = RunReport(history: history, judgements: judgements, command: "mneme-jepsen \(options.command)")
-            .html()
-        do { try Data(html.utf8).write(to: URL(fileURLWithPath: options.directory + "/report.html")) } catch {
-            throw HarnessError("the report cannot be written: \(error)")
-        }
+    private func header(_ database: any Database) async throws(HarnessError) -> JSONObject {
+        var header = options.header(database: database)
+        header["builds"] = .strings(try await TestedBuilds.names(options))
+        header["kernel"] = .string(try await TestedBuilds.kernel())
+        header["capabilities"] = ["proxy": .bool(database.proxy != nil), "namespaces": .bool(options.usesNamespaces)]
+        return header
     }
 }

@@ -3,7 +3,44 @@ import Foundation
 /// Creates and removes the directories of a run.
 ///
 /// Nothing outside the given directory may be removed.
-enum RunDirectory {
+public enum RunDirectory {
+    /// The empty file in the directory of a run that passed.
+    private static let passedName = "/passed"
+
+    /// Returns an empty directory for a new run: `path`, or else `path` with a number.
+    ///
+    /// It replaces only a run that passed. A seed does not fix the timing, so a failure may never be seen again.
+    public static func claim(_ path: String) throws(HarnessError) -> String {
+        try make((path as NSString).deletingLastPathComponent)
+        var number = 1
+        while true {
+            let candidate = number == 1 ? path : "\(path)-\(number)"
+            // Of two runs that start at once, only one can remove the file or create the directory.
+            if unlink(candidate + passedName) == 0 { try remove(candidate) }
+            if mkdir(candidate, 0o777) == 0 { return candidate }
+            guard errno == EEXIST else {
+                throw HarnessError("cannot create \(candidate): \(String(cString: strerror(errno)))")
+            }
+            number += 1
+        }
+    }
+
+    /// Treats a run that detected a deliberate bug as one that passed, and removes its nodes' data.
+    public static func markAsExpected(_ options: RunOptions) throws(HarnessError) {
+        if !options.keepsData { try remove(options.directory + "/data") }
+        try markAsPassed(options.directory)
+    }
+
+    /// Keeps a run that passed although it had a deliberate bug.
+    public static func markAsFailed(_ path: String) throws(HarnessError) { try remove(path + passedName) }
+
+    /// Allows a later run to replace this one.
+    public static func markAsPassed(_ path: String) throws(HarnessError) {
+        guard FileManager.default.createFile(atPath: path + passedName, contents: nil) else {
+            throw HarnessError("cannot create \(path + passedName)")
+        }
+    }
+
     static func make(_ path: String) throws(HarnessError) {
         do {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)

@@ -1,3 +1,5 @@
+import Client
+import Foundation
 import JSON
 
 /// The options of one run, which stay fixed while it runs.
@@ -58,6 +60,12 @@ public struct RunOptions: Sendable {
     public var serveArguments: [String] = []
     /// A deliberate bug in the harness itself, to verify that it is detected.
     public var sabotage: Sabotage?
+    /// A promise that a proxy between the clients and the nodes breaks, to verify that it is detected.
+    public var lie: Lie?
+    /// The nodes of a cluster that the harness does not start.
+    public var endpoints: [Endpoint] = []
+    /// The flags with paths that a repetition needs, such as `--mneme`. They are not stored with the run.
+    public var pathArguments: [String] = []
 
     public init(
         workload: String, faults: [String], seed: UInt64, directory: String, executable: String, libraries: String
@@ -73,14 +81,18 @@ public struct RunOptions: Sendable {
     /// The `mneme-jepsen` arguments that repeat this run.
     public var command: String {
         var arguments: [String]
-        if let goal {
+        if !endpoints.isEmpty {
+            arguments = [
+                "external", "--endpoints", endpoints.map(\.url).joined(separator: ","), "--seconds", "\(seconds)",
+            ]
+        } else if let goal {
             arguments = ["power", "--cycles", "\(goal.proven)"]
         } else {
             arguments = ["run", "--seconds", "\(seconds)"]
             arguments += ["--faults", faults.isEmpty ? "none" : faults.joined(separator: ",")]
         }
-        arguments += ["--workload", workload, "--seed", "\(seed)", "--nodes", "\(nodes)", "--rate", "\(rate)"]
-        arguments += ["--clients", "\(clients)"]
+        if endpoints.isEmpty { arguments += ["--workload", workload, "--nodes", "\(nodes)"] }
+        arguments += ["--seed", "\(seed)", "--rate", "\(rate)", "--clients", "\(clients)"]
         if let otherExecutable { arguments += ["--other-mneme", otherExecutable] }
         if database != .mneme { arguments += ["--database", database.rawValue] }
         if usesDefaultSettings { arguments.append("--default-settings") }
@@ -95,8 +107,28 @@ public struct RunOptions: Sendable {
         }
         if clientMutant { arguments.append("--client-mutant") }
         if isTestBuild { arguments.append("--test-build") }
-        if let sabotage { arguments += ["--sabotage", sabotage.rawValue] }
-        return arguments.joined(separator: " ")
+        if let name = sabotage?.rawValue ?? lie?.name { arguments += ["--sabotage", name] }
+        return arguments.map(Self.shellWord).joined(separator: " ")
+    }
+
+    /// The whole command line that repeats this run from the same directory.
+    public var commandLine: String {
+        let program = Self.shellWord(CommandLine.arguments[0])
+        return ([program, command] + pathArguments.map(Self.shellWord)).joined(separator: " ")
+    }
+
+    private static func shellWord(_ word: String) -> String {
+        word.wholeMatch(of: /[\w,.:\/=+-]+/) != nil ? word : "'" + word.replacing("'", with: "'\\''") + "'"
+    }
+
+    /// Returns the settings for the first line of the history.
+    func header(database: any Database) -> JSONObject {
+        JSONObject([
+            ("database", .string(database.name)), ("workload", .string(workload)), ("nemesis", .strings(faults)),
+            ("seed", .integer(Int64(bitPattern: seed))), ("nodes", .strings(database.nodes.map(\.name))),
+            ("seconds", .count(seconds)), ("rate", .count(rate)), ("clients", .count(clients)),
+            ("started", .string(ISO8601DateFormatter().string(from: Date()))), ("command", .string(command)),
+        ])
     }
 
     /// Returns why these options do not work with several shards, or nil if they do.

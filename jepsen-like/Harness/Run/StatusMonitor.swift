@@ -75,6 +75,9 @@ public final class StatusMonitor: Sendable {
         }
     }
 
+    /// Whether two nodes were seen at the same applied index.
+    var hasCompared: Bool { state.withLock { $0.compared > 0 } }
+
     /// Reports any nodes that had different digests at the same applied index.
     public func check() -> CheckResult {
         var judgement = CheckResult("states")

@@ -8,7 +8,7 @@ import Synchronization
 public final class TestBed: Sendable {
     public let database: any Database
     public let recorder: Recorder
-    public let guardian: CleanupGuardian
+    let access: ClientAccess
     public let seed: UInt64
     public let directory: String
     public let sabotage: Sabotage?
@@ -20,8 +20,9 @@ public final class TestBed: Sendable {
     private let stopping = Atomic<Bool>(false)
     private let numbers = Atomic<Int>(1)
 
-    public init(
-        database: any Database, recorder: Recorder, guardian: CleanupGuardian, seed: UInt64, directory: String,
+    /// - Parameter access: By default, the clients connect to the nodes themselves without a key.
+    init(
+        database: any Database, recorder: Recorder, seed: UInt64, directory: String, access: ClientAccess? = nil,
         sabotage: Sabotage? = nil, isClientBroken: Bool = false, mesh: StoreMesh? = nil
     ) {
         self.mesh = mesh
@@ -29,7 +30,7 @@ public final class TestBed: Sendable {
         self.sabotage = sabotage
         self.database = database
         self.recorder = recorder
-        self.guardian = guardian
+        self.access = access ?? ClientAccess(to: database)
         self.seed = seed
         self.directory = directory
     }
@@ -48,6 +49,20 @@ public final class TestBed: Sendable {
     /// Returns a number that is unique within the run. Unique values show which write a read observed.
     public func uniqueNumber() -> Int { numbers.wrappingAdd(1, ordering: .relaxed).oldValue }
 
+    /// The time at which the newest of the acknowledged changes was invoked.
+    private let lastChangeInvoked = Atomic<Int64>(0)
+    func recordAcknowledgedChange(invoked: Int64) { lastChangeInvoked.max(invoked, ordering: .relaxed) }
+
+    /// Waits until a client's change that begins after this call is acknowledged. Returns false after the limit.
+    func awaitAcknowledgedChange(within limit: Duration) async -> Bool {
+        let began = recorder.nanoseconds
+        let deadline = ContinuousClock.now + limit
+        while lastChangeInvoked.load(ordering: .relaxed) <= began {
+            guard ContinuousClock.now < deadline, await pause(.milliseconds(20)) else { return false }
+        }
+        return true
+    }
+
     // MARK: State shared between clients
 
     /// Values that clients have shared during the run, such as memory ids, keyed by kind.
@@ -56,6 +71,13 @@ public final class TestBed: Sendable {
     /// Shares a value with the other clients under the given kind.
     public func remember(_ kind: String, _ value: JSONValue) {
         sharedValues.withLock { $0[kind, default: []].append(value) }
+    }
+    /// Adds one to a counter, and returns its new value.
+    func nextCount(of kind: String) -> Int {
+        sharedValues.withLock { values in
+            values[kind, default: []].append(.null)
+            return values[kind]?.count ?? 0
+        }
     }
     /// Returns all shared values of a kind, oldest first.
     public func remembered(_ kind: String) -> [JSONValue] { sharedValues.withLock { $0[kind] ?? [] } }
@@ -66,6 +88,16 @@ public final class TestBed: Sendable {
             return all.isEmpty
                 ? nil : all.suffix(among)[all.count - 1 - Int.random(in: 0..<min(among, all.count), using: &rng)]
         }
+    }
+
+    /// Returns up to 60 values from the whole run, because a node may lack data from before a snapshot that it
+    /// installed.
+    func sample(of kind: String) -> [JSONValue] { Self.sample(remembered(kind)) }
+
+    static func sample(_ values: [JSONValue]) -> [JSONValue] {
+        let older = values.dropLast(20)
+        let distance = max(1, (older.count + 39) / 40)
+        return stride(from: 0, to: older.count, by: distance).map { older[$0] } + values.suffix(20)
     }
 
     /// Recent acknowledged writes with their answers, which any client may send again.

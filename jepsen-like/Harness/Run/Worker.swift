@@ -8,6 +8,9 @@ import Randomness
 /// After an operation with an unknown outcome the client takes a new process number, because that operation may still
 /// be in flight. It never retries implicitly.
 public struct Worker: Sendable {
+    /// Above every number that an ordinary client reaches. Each rival has ten numbers from here on.
+    private static let firstRivalProcess = 1_000_000
+
     public let bed: TestBed
     public let number: Int
     public private(set) var process: Int
@@ -15,8 +18,12 @@ public struct Worker: Sendable {
     public private(set) var home: Int
     public private(set) var roams: Bool
     public var rng: SplitMix64
-    private let workerCount: Int
-    private var connections: [Int: NodeConnection] = [:]
+    private var workerCount: Int
+    private var connections: [NodeConnection]
+    /// Whether the client makes the final reads of its node.
+    private(set) var isFinishing = false
+    /// Whether its node did not respond to a final read in time, so that the rest were left out.
+    var hasGivenUp = false
 
     /// - Parameters:
     ///   - count: The total number of clients, which keeps their process numbers distinct.
@@ -28,6 +35,7 @@ public struct Worker: Sendable {
         process = bed.sabotage == .sharedProcess ? 0 : number
         workerCount = count
         home = number % bed.database.initialMemberCount
+        connections = bed.access.endpoints.indices.map(bed.access.connection)
         rng = SplitMix64(seed: bed.seed, stream: "worker \(number)")
     }
 
@@ -58,6 +66,7 @@ public struct Worker: Sendable {
         var event = Event(
             process: process, nanoseconds: 0, kind: .invoke, function: function, key: key, value: input, node: node)
         if bed.sabotage != .lateInvocations { bed.recorder.record(event) }
+        let invoked = bed.recorder.nanoseconds
         let result = await action()
         if bed.sabotage == .lateInvocations { bed.recorder.record(event) }
         event.value = .null
@@ -66,6 +75,7 @@ public struct Worker: Sendable {
             event.kind = .ok
             event.value = summarize(value)
             event.index = index
+            if !StatisticsChecker.readFunctions.contains(function) { bed.recordAcknowledgedChange(invoked: invoked) }
         case .mismatch:
             event.kind = .fail
             event.error = "mismatch"
@@ -86,17 +96,27 @@ public struct Worker: Sendable {
         roams ? Int.random(in: 0..<bed.database.initialMemberCount, using: &rng) : home
     }
 
-    /// Pins the client to this node.
-    mutating func pin(to nodeIndex: Int) { (home, roams) = (nodeIndex, false) }
+    /// Pins the client to this node for the final reads.
+    mutating func beginFinalReads(at nodeIndex: Int) {
+        home = nodeIndex
+        roams = false
+        isFinishing = true
+    }
+
+    /// Returns a new client on the next node, for operations that race with this client's.
+    mutating func rival() -> Worker {
+        var rival = self
+        rival.process = Self.firstRivalProcess + bed.nextCount(of: "rivals") * 10
+        rival.workerCount = 1
+        rival.home = (home + 1) % bed.database.initialMemberCount
+        rival.rng = SplitMix64(seed: rng.next())
+        rival.connections = bed.access.endpoints.indices.map(bed.access.connection)
+        return rival
+    }
 
     /// Moves the client to a random new home node.
     public mutating func move() { home = Int.random(in: 0..<bed.database.initialMemberCount, using: &rng) }
 
-    /// Returns this client's connection to a node, creating it on first use.
-    public mutating func connection(to nodeIndex: Int) -> NodeConnection {
-        if let connection = connections[nodeIndex] { return connection }
-        let connection = NodeConnection(bed.database.endpoint(of: nodeIndex))
-        connections[nodeIndex] = connection
-        return connection
-    }
+    /// Returns this client's connection to a node.
+    public func connection(to nodeIndex: Int) -> NodeConnection { connections[nodeIndex] }
 }

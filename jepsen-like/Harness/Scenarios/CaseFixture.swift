@@ -132,7 +132,7 @@ struct CaseFixture: Sendable {
         try await kill(node)
         try await CaseFailure.harness { () async throws(HarnessError) in
             try process.start(launch)
-            if let group = process.processID { try bed.guardian.track(group: group, of: process.logPath) }
+            if let group = process.processID { try mneme.guardian.track(group: group, of: process.logPath) }
         }
         try await waitUntilResponsive(node)
     }

@@ -38,7 +38,6 @@ public struct CaseRun: Sendable {
     /// Starts the cluster, runs the case and cleans up. Throws only if the harness itself fails.
     public func run() async throws(HarnessError) -> CaseResult {
         let data = options.directory + "/data"
-        try RunDirectory.remove(data)
         try RunDirectory.make(data)
         let guardian = try CleanupGuardian(
             listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
@@ -46,7 +45,7 @@ public struct CaseRun: Sendable {
         do throws(HarnessError) {
             let database = try await makeDatabase(data, guardian)
             do throws(HarnessError) {
-                outcome = .success(try await run(database, guardian))
+                outcome = .success(try await run(database))
             } catch {
                 outcome = .failure(error)
             }
@@ -56,7 +55,10 @@ public struct CaseRun: Sendable {
         }
         // Keep the nodes' data as evidence if the case did not pass, unless it was interrupted.
         var isEvidence = !Task.isCancelled
-        if case .success(let result) = outcome, result.failure == nil { isEvidence = false }
+        if case .success(let result) = outcome, result.failure == nil {
+            isEvidence = false
+            try RunDirectory.markAsPassed(options.directory)
+        }
         if !isEvidence, !options.keepsData { try RunDirectory.remove(data) }
         guardian.dismiss()
         // A cluster that fails to start is a violation too, although the case never ran.
@@ -75,12 +77,11 @@ public struct CaseRun: Sendable {
         return try await MnemeDatabase(mneme, guardian: guardian)
     }
 
-    private func run(_ database: MnemeDatabase, _ guardian: CleanupGuardian) async throws(HarnessError) -> CaseResult {
+    private func run(_ database: MnemeDatabase) async throws(HarnessError) -> CaseResult {
         let header = JSONObject([("case", .string(scenario.number)), ("title", .string(scenario.title))])
         let recorder = try Recorder(path: options.directory + "/history.jsonl", header: header)
         let bed = TestBed(
-            database: database, recorder: recorder, guardian: guardian, seed: options.seed,
-            directory: options.directory + "/data")
+            database: database, recorder: recorder, seed: options.seed, directory: options.directory + "/data")
         let initialMembers = Array(0..<scenario.initialMemberCount)
         for nodeIndex in initialMembers { try await database.start(nodeIndex) }
         try await database.waitUntilSettled(initialMembers, within: Self.settleLimit)

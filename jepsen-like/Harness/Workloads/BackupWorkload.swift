@@ -72,7 +72,7 @@ public struct BackupWorkload: Workload {
             executable: cluster.options.executable, directory: "\(bed.directory)/restored")
         options.initialMemberCount = 1
         try RunDirectory.make(options.directory)
-        let single = try await MnemeDatabase(options, guardian: bed.guardian)
+        let single = try await MnemeDatabase(options, guardian: cluster.guardian)
         do throws(HarnessError) {
             try await single.start(0)
             try await single.waitUntilSettled([0], within: .seconds(20))

@@ -9,12 +9,8 @@ extension Worker {
     private static let attemptsMax = 8
 
     /// Returns a new idempotency key. Each client has its own counter, as independent clients would, so a server that
-    /// compares only part of a key would confuse two clients.
-    func freshKey() -> String {
-        let kind = "keys of \(number)"
-        bed.remember(kind, .null)
-        return "client\(number)-\(bed.remembered(kind).count)"
-    }
+    /// compares only part of a key would confuse two clients. The namespace keeps the keys of two runs apart.
+    func freshKey() -> String { "\(bed.access.namespace)-client\(number)-\(bed.nextCount(of: "keys of \(number)"))" }
 
     /// - Returns: The first definite result, or the last unknown one.
     func sendUntilKnown(_ request: ClientRequest, from nodeIndex: Int) async -> OperationResult {
@@ -23,7 +19,7 @@ extension Worker {
         var mayHaveHappened: String?
         for attempt in 0..<Worker.attemptsMax {
             let next = (nodeIndex + attempt) % bed.database.initialMemberCount
-            let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: next)))
+            let result = await MnemeDatabase.send(request, on: connection(to: next))
             switch result {
             case .ok, .mismatch: return result
             case .unknown(let reason):

@@ -113,9 +113,8 @@ public struct LivesWorkload: Workload {
 
     public func finish(_ worker: inout Worker) async {
         await Self.reimportExpired(&worker)
-        let lives = worker.bed.remembered(Self.kind)
         // Send the same queries to every node.
-        for tracked in MemoryWorkload.finalSample(lives) {
+        for tracked in worker.bed.sample(of: Self.kind) {
             await Self.recall(tracked, &worker)
             await Self.checkExpiry(tracked, &worker)
         }

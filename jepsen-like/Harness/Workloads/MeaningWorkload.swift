@@ -87,5 +87,5 @@ public struct MeaningWorkload: Workload {
         }
     }
 
-    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] { [MemoryChecker.check(calls)] }
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] { [SearchChecker.check(calls)] }
 }

@@ -6,7 +6,7 @@ import JSON
 ///
 /// The memories that hold the policies have a TTL of three seconds. One is then left alone, and the other is repeatedly
 /// stored again and updated. The policies must stay in force until they are explicitly cleared. The workload never
-/// approves anything.
+/// approves anything. `PolicyChanges` sets and clears the policies of other namespaces.
 public struct PoliciesWorkload: Workload {
     public let name = "policies"
     public let summary = "a policy must apply to every kind of write, and stay in force until it is cleared"
@@ -49,7 +49,7 @@ public struct PoliciesWorkload: Workload {
         case 0..<4: await Self.store(number, &worker)
         case 4..<6: await Self.storeMany(number, &worker)
         case 6: await Self.move(number, &worker)
-        case 7: await Self.setAndClearPolicy(number, &worker)
+        case 7: await PolicyChanges.step(&worker)
         case 8:
             await worker.writeStep(
                 "say-again", .post(Self.memories, Self.rules(of: Self.namespaces[1], "said again, \(number)")))
@@ -89,20 +89,6 @@ public struct PoliciesWorkload: Workload {
         await worker.writeStep("move", move, promise) { ["status": $0["status"] ?? .null] }
     }
 
-    /// Sets a policy on a new namespace, clears it, and checks that it applies only while it is set.
-    private static func setAndClearPolicy(_ number: Int, _ worker: inout Worker) async {
-        let namespace = "guarded-\(number)"
-        let standard = "/api/v1/namespaces/\(namespace)/standard"
-        let request = ClientRequest.post(memories, memory(number, in: namespace))
-        guard await worker.writeStep("set-policy", .post(standard, policy)) != nil else { return }
-        let closed: JSONValue = ["promise": "store", "expects": ["status": "pending"]]
-        guard await worker.writeStep("store", request, closed, summarize: { ["status": $0["status"] ?? .null] }) != nil,
-            await worker.writeStep("end-policy", ClientRequest(method: "DELETE", target: standard)) != nil
-        else { return }
-        let promise: JSONValue = ["promise": "ended", "expects": ["is_stored": true]]
-        await worker.writeStep("store", request, promise) { ["is_stored": .bool($0["id"] != nil)] }
-    }
-
     private static func read(_ worker: inout Worker) async {
         let namespace = worker.rng.pick(namespaces)
         let promise: JSONValue = ["promise": "shown", "expects": ["write": "approve", "delete": "approve"]]
@@ -117,9 +103,9 @@ public struct PoliciesWorkload: Workload {
             await Self.store(number, &worker)
             await Self.storeMany(number, &worker)
             await Self.move(worker.bed.uniqueNumber(), &worker)
-            await Self.setAndClearPolicy(number, &worker)
             await Self.read(&worker)
         }
+        await PolicyChanges.finish(&worker)
         // The namespaces must still be empty, whichever write paths were tried.
         for namespace in Self.namespaces {
             let promise: JSONValue = ["promise": "closed", "expects": ["memories": 0], "of": .string(namespace)]
@@ -130,6 +116,9 @@ public struct PoliciesWorkload: Workload {
     }
 
     public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
-        [KeptPromiseChecker.check(calls, promises: ["store", "bulk", "move", "ended", "shown", "closed"])]
+        let promises = KeptPromiseChecker.check(calls, promises: ["store", "bulk", "move", "shown", "closed"])
+        // The histories of release 0.5.0 have no calls of `PolicyChanges`.
+        guard calls.contains(where: { $0.function == "list-tried" }) else { return [promises] }
+        return [PolicyChecker.check(calls, limits: limits), promises]
     }
 }

@@ -7,6 +7,8 @@ public protocol Workload: Sendable {
     var name: String { get }
     /// A one-line description for `mneme-jepsen list`.
     var summary: String { get }
+    /// The mean number of operations in a step, for a workload that counts all of them towards the rate.
+    var operationsPerStep: Double { get }
     /// The flags that every node needs for this workload.
     var serveArguments: [String] { get }
     /// Whether other stores federate with the cluster.
@@ -26,6 +28,7 @@ public protocol Workload: Sendable {
 }
 
 extension Workload {
+    public var operationsPerStep: Double { 1 }
     public var serveArguments: [String] { [] }
     public var isInMesh: Bool { false }
     public var shardCount: Int { 1 }
@@ -47,7 +50,7 @@ public enum Workloads {
         ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WebhookWorkload(),
         MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
         SignaturesWorkload(), WatchWorkload(), LeaseWorkload(), HistoryWorkload(), ErasureWorkload(), RecordWorkload(),
-        FleetWorkload(),
+        FleetWorkload(), ChangesWorkload(),
     ]
     /// Looks up a workload by name, and throws an error that lists the valid names if there is none.
     public static func named(_ name: String) throws(HarnessError) -> any Workload {

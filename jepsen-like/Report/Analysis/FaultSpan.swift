@@ -16,6 +16,11 @@ struct FaultSpan: Sendable {
     /// The evidence that the fault took effect and ended.
     private(set) var evidence: [String]
 
+    /// Whether the fault was active at any point of this period.
+    func overlaps(_ nanoseconds: ClosedRange<Int64>) -> Bool {
+        beganNanoseconds <= nanoseconds.upperBound && nanoseconds.lowerBound <= endedNanoseconds ?? .max
+    }
+
     /// Extracts the faults from a history, ordered by start time.
     static func spans(of events: [Event]) -> [FaultSpan] {
         var spans: [FaultSpan] = []
@@ -27,7 +32,9 @@ struct FaultSpan: Sendable {
             } else if fault.phase != .stop {
                 spans.append(
                     FaultSpan(
-                        kind: fault.kind, nodes: fault.nodes, detail: fault.detail, beganNanoseconds: event.nanoseconds,
+                        kind: fault.kind, nodes: fault.nodes, detail: fault.detail,
+                        beganNanoseconds: min(
+                            event.nanoseconds, event.value["began"]?.integerValue.map(Int64.init) ?? .max),
                         endedNanoseconds: fault.phase == .done ? event.nanoseconds : nil, evidence: fault.evidence))
             }
         }

@@ -74,6 +74,9 @@ struct RunAnalysis: Sendable {
 }
 
 extension Call {
+    /// The period in which the client waited for the call.
+    var nanoseconds: ClosedRange<Int64> { invokedNanoseconds...max(invokedNanoseconds, endedNanoseconds ?? .min) }
+
     /// The value returned, where JSON null means that nothing was found. Nil if the call did not succeed, or if it was
     /// a write that was only acknowledged.
     var returnedValue: JSONValue? { outcome != .ok || (output.isNull && !input.isNull) ? nil : output }

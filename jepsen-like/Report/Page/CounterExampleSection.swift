@@ -33,6 +33,7 @@ struct CounterExampleSection {
         return """
             <details class="example" id="\(anchor)"\(isOpen ? " open" : "")>
             <summary><strong>\(checker)</strong> \(entry.sentence)</summary>
+            <p>\(entry.faultSentence ?? "")</p>
             <div class="plot"><canvas class="lanes" data-calls="\(findings.pageIndices(entry.surrounding))"
             data-marked="\(findings.pageIndices(entry.named))" role="img"
             aria-label="When these calls began and ended; the table below has the same."></canvas></div>

@@ -2,6 +2,8 @@
 //
 // A fault or checker that is not listed here is still shown, by its name alone.
 
+import HistoryCheckers
+
 /// The description of one kind of fault.
 struct FaultDescription {
     /// A clause that completes "while …" in the run's summary.
@@ -77,11 +79,21 @@ struct FaultDescription {
             "Requests from other shards to one or two shards were held, or their connections reset."),
         "root-down": FaultDescription(
             "the root shard was stopped", "All nodes of the root shard were killed, and the other shards had to serve."),
+        "no-response": FaultDescription("a node did not respond", "The harness observed this, and did not cause it."),
+        "not-ready": FaultDescription(
+            "a node was not ready", "It had no leader or no majority. The harness observed this, and did not cause it."),
+        "restored": FaultDescription(
+            "a node was restored from a copy", "A node was started on an older copy of its data."),
         "corruption": FaultDescription(
             "a file was damaged", "Some bytes on the disk of a node were changed or cut off."),
     ]
 
-    static func of(_ kind: String) -> FaultDescription? { known[kind] }
+    /// A fixed case, such as `last-copies-stall`, has the description of its fault.
+    static func of(_ kind: String) -> FaultDescription? {
+        known[kind] ?? known.first { kind.hasPrefix($0.key + "-") }?.value
+    }
+
+    static func clause(_ kind: String) -> String { of(kind)?.clause ?? "the fault “\(kind)” was injected" }
 
     /// Returns a clause with a count, such as `the network was partitioned 3 times`.
     static func clause(_ kind: String, count: Int) -> String {
@@ -91,7 +103,18 @@ struct FaultDescription {
             case 2: "twice"
             default: "\(Format.count(count)) times"
             }
-        return (of(kind)?.clause ?? "the fault “\(kind)” was injected") + " " + times
+        return clause(kind) + " " + times
+    }
+}
+
+extension CheckResult.Subject {
+    /// The heading of the results.
+    var title: String {
+        switch self {
+        case .guarantee: "Guarantees"
+        case .measurement: "Measurements"
+        case .harness: "Checks of the harness"
+        }
     }
 }
 
@@ -104,16 +127,19 @@ enum CheckerDescription {
         let linearizable: Markup = Glossary.button(.linearizable)
         let serializable: Markup = Glossary.button(.serializable)
         return switch name {
+        case "memories": "Every read shows exactly the last acknowledged change of a memory (\(linearizable))."
+        case "links": "A link exists from its acknowledgement until it or one of its memories is removed."
+        case "policies": "The last acknowledged policy is the one that every node shows and enforces."
+        case "approvals": "A proposal is decided once, and stores exactly its memory if enough agents approved it."
         case "registers": "Every read returns the most recently written value (\(linearizable))."
         case "list-append": "Transactions take effect atomically and in a single order (\(serializable))."
         case "set": "An added element is never lost, and every later read contains it."
         case "counter": "The counter includes every increment exactly once."
         case "bank": "Transfers preserve the total balance, and no account falls below zero."
         case "repeats": "A write that is retried with the same idempotency key applies once and gets the same response."
-        case "governance": "A proposal is executed at most once, and only after enough different agents approved it."
         case "claims": "A task has one owner at a time."
         case "expiry": "A memory with a TTL is visible until it expires, and no longer."
-        case "memories": "Stored memories are found, and deleted memories never reappear."
+        case "search": "Search and recall find each memory by its current text, and never a deleted one."
         case "restore": "A backup taken during faults restores all data."
         case "sessions": "Clients see their own writes and never read an older state, on any node."
         case "webhooks": "Webhook subscribers receive changes in order."
@@ -126,7 +152,7 @@ enum CheckerDescription {
         case "routing": "Moves finish, and no client is refused or sent elsewhere because of one."
         case "progress": "While a majority stores entries, patient clients are served, and elections are few."
         case "health": "What the nodes report about their health agrees with what clients got."
-        case "availability": "After a fault, operations succeed again within the time limit."
+        case "availability": "How long clients waited after each kind of fault."
         default: nil
         }
     }
@@ -138,6 +164,7 @@ enum CheckerDescription {
         case "ownership": "In the end every namespace has exactly one shard, and no shard keeps hidden rows."
         case "states": "Nodes at the same applied index hold the same state."
         case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every response."
+        case "recovery": "Every node starts again and catches up after a fault."
         case "wire": "Messages between nodes never contradict each other."
         case "processes": "No node crashes by itself."
         case "checkpoints": "Nodes with default settings ran background checkpoints."
@@ -145,6 +172,7 @@ enum CheckerDescription {
         case "faults": "The requested faults took effect, so the other results are meaningful."
         case "statistics": "Enough operations succeeded for the other results to be meaningful."
         case "harness": "The harness itself worked correctly."
+        case "lie": "The proxy in front of the nodes broke a promise on purpose."
         case "history": "The history is complete and well-formed."
         default: nil
         }

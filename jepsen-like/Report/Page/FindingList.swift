@@ -2,7 +2,8 @@ import HistoryCheckers
 
 /// The findings of all checkers, each with its related calls and its anchor on the page.
 ///
-/// This type orders the checkers, worst result first, and numbers the violations.
+/// This type numbers the violations and orders the checkers: the four kinds of change come first, and then each
+/// subject with its worst result first.
 struct FindingList: Sendable {
     struct Entry: Sendable {
         let finding: CheckResult.Finding
@@ -13,6 +14,8 @@ struct FindingList: Sendable {
         let surrounding: [Int]
         /// The anchor of the counter-example. Nil for an inconclusive finding and for one that refers to no call.
         let anchor: String?
+        /// Names the faults between the named calls. Nil for an inconclusive finding and for one without calls.
+        let faultSentence: String?
         /// The link that shows the finding's events in the timeline, or nil if it refers to none.
         fileprivate(set) var timelineLink: String?
 
@@ -30,14 +33,14 @@ struct FindingList: Sendable {
     }
 
     private static let namedMax = 40
+    private static let faultsMax = 8
 
     private(set) var checkers: [CheckerFindings]
     let embedded: EmbeddedCalls
 
     init(_ judgements: [CheckResult], _ run: RunAnalysis) {
-        let order: [CheckResult.Validity] = [.invalid, .unknown, .valid]
         var violationCount = 0
-        checkers = order.flatMap { result in judgements.filter { $0.validity == result } }.map { judgement in
+        checkers = FindingList.ordered(judgements).map { judgement in
             let violations = judgement.violations.map { finding in
                 violationCount += 1
                 return FindingList.entry(finding, run, violationNumber: violationCount)
@@ -59,7 +62,32 @@ struct FindingList: Sendable {
         return Entry(
             finding: finding, named: named,
             surrounding: violationNumber == nil ? [] : RelatedCalls.calls(around: named, in: run.calls),
-            anchor: named.isEmpty ? nil : violationNumber.map { "violation-\($0)" })
+            anchor: named.isEmpty ? nil : violationNumber.map { "violation-\($0)" },
+            faultSentence: violationNumber == nil ? nil : faultSentence(named.map { run.calls[$0].nanoseconds }, run))
+    }
+
+    private static func ordered(_ judgements: [CheckResult]) -> [CheckResult] {
+        let kinds = ChangeKind.allCases.flatMap { kind in judgements.filter { $0.name == kind.rawValue } }
+        let others = judgements.filter { ChangeKind(rawValue: $0.name) == nil }
+        let worstFirst = [CheckResult.Validity.invalid, .unknown, .valid].flatMap { result in
+            others.filter { $0.validity == result }
+        }
+        return kinds + CheckResult.Subject.allCases.flatMap { subject in worstFirst.filter { $0.subject == subject } }
+    }
+
+    private static func faultSentence(_ periods: [ClosedRange<Int64>], _ run: RunAnalysis) -> String? {
+        guard let first = periods.map(\.lowerBound).min(), let last = periods.map(\.upperBound).max() else {
+            return nil
+        }
+        let faults = run.faults.filter { $0.overlaps(first...last) }
+        let place = periods.count == 1 ? "during this operation" : "between these operations"
+        guard !faults.isEmpty else { return "No fault was active \(place)." }
+        let clauses = faults.prefix(faultsMax).map { fault in
+            let details = [fault.kind] + fault.nodes + ["at " + Format.moment(nanoseconds: fault.beganNanoseconds)]
+            return "\(FaultDescription.clause(fault.kind)) (\(details.joined(separator: ", ")))"
+        }
+        let rest = faults.count > faultsMax ? ["and \(Format.count(faults.count - faultsMax)) more"] : []
+        return "Faults \(place): \((clauses + rest).joined(separator: "; "))."
     }
 
     private func link(_ entry: inout Entry, _ run: RunAnalysis) {

@@ -72,6 +72,17 @@ enum Format {
         }
     }
 
+    /// Formats a checker's statistic. One with several values has them in parentheses.
+    static func statistic(_ value: JSONValue) -> String {
+        value.integerValue.map { count($0) }
+            ?? (value.objectValue == nil ? Format.value(value) : "(\(Format.value(value)))")
+    }
+
+    /// Returns whether a statistic is an object of objects.
+    static func isTable(_ value: JSONValue) -> Bool {
+        value.objectValue?.members.allSatisfy { $0.value.objectValue != nil } ?? false
+    }
+
     /// Replaces the underscores in a field name with spaces.
     static func words(_ name: String) -> String { String(name.map { $0 == "_" ? " " : $0 }) }
 

@@ -1,25 +1,39 @@
 import HistoryCheckers
 import JSON
 
-/// The table of results: for each checker, the guarantee that it verifies, its statistics and its findings.
+/// The results, in one table for each subject: what each checker verifies, its statistics and its findings.
 ///
 /// A colour is always accompanied by the word that it stands for.
 struct ResultsSection {
     let findings: FindingList
 
+    /// What a run on an external cluster could not check.
+    let unchecked: [JSONValue]
+
     var markup: Markup {
         """
         <section id="promises">
-        <h2>Guarantees</h2>
-        <table class="verdicts">
-        <thead><tr><th>Result</th><th>Guarantee</th><th>Checked</th></tr></thead>
-        <tbody>
-        \(findings.checkers.map(rows))
-        </tbody>
-        </table>
+        \(CheckResult.Subject.allCases.map(table))
         \(findings.checkers.isEmpty ? "<p>No checker ran on this history.</p>" : "" as Markup)
+        \(unchecked.isEmpty ? "" : "<h2>Not checked from outside</h2>" as Markup)
+        \(unchecked.map { "<p>\(Format.value($0))</p>" as Markup })
         </section>
         """
+    }
+
+    private func table(_ subject: CheckResult.Subject) -> Markup {
+        let checkers = findings.checkers.filter { $0.judgement.subject == subject }
+        guard !checkers.isEmpty else { return "" }
+        return """
+            <h2>\(subject.title)</h2>
+            <table class="verdicts">
+            <thead><tr><th>Result</th><th>Check</th><th>Figures</th></tr></thead>
+            <tbody>
+            \(checkers.map(rows))
+            </tbody>
+            </table>
+
+            """
     }
 
     private func rows(_ checker: FindingList.CheckerFindings) -> Markup {
@@ -28,7 +42,7 @@ struct ResultsSection {
         let details: [Markup] = [violations(checker), doubts(checker), "\(tables)"]
         let hasDetails = details.contains { !$0.html.isEmpty }
         return """
-            <tr class="judge"><td>\(Badge.markup(judgement.validity))</td>
+            <tr class="judge"><td>\(judgement.subject == .measurement ? "measured" : Badge.markup(judgement.validity))</td>
             <th scope="row">\(judgement.name)<p>\(CheckerDescription.guarantee(judgement.name) ?? "")</p></th>
             <td>\(facts(judgement))</td></tr>
             \(hasDetails ? "<tr class=\"details\"><td colspan=\"3\">\(details)</td></tr>" : "" as Markup)
@@ -37,7 +51,7 @@ struct ResultsSection {
     }
 
     private func facts(_ judgement: CheckResult) -> Markup {
-        let plain = judgement.statistics.filter { ResultsSection.table($0.name, $0.value) == nil }
+        let plain = judgement.statistics.filter { !Format.isTable($0.value) }
         let items = plain.map { fact -> Markup in
             let text = fact.value.integerValue.map { Format.count($0) } ?? Format.value(fact.value)
             return "<div><dt>\(Format.words(fact.name))</dt><dd>\(text)</dd></div>"
@@ -68,7 +82,8 @@ struct ResultsSection {
         var links: [Markup] = []
         if let anchor = entry.anchor { links.append("<a href=\"#\(anchor)\">Nearby operations</a> ") }
         if let link = entry.timelineLink { links.append("<a href=\"\(link)\">Show in the timeline</a>") }
-        let actions: Markup = links.isEmpty ? "" : "<p class=\"links\">\(links)</p>"
+        let faults: Markup = entry.faultSentence.map { "<p class=\"hint\">\($0)</p>" } ?? ""
+        let actions: Markup = links.isEmpty ? "" : "\(faults)<p class=\"links\">\(links)</p>"
         guard !entry.evidence.isEmpty else { return "<li>\(entry.sentence)\(actions)</li>" }
         return """
             <li><details><summary>\(entry.sentence)</summary><pre>\(entry.evidence)</pre></details>\(actions)</li>
@@ -77,9 +92,7 @@ struct ResultsSection {
 
     /// Renders a statistic as a separate table if it is an object of objects. Returns nil otherwise.
     private static func table(_ name: String, _ value: JSONValue) -> Markup? {
-        guard let rows = value.objectValue?.members, !rows.isEmpty,
-            rows.allSatisfy({ $0.value.objectValue != nil })
-        else { return nil }
+        guard Format.isTable(value), let rows = value.objectValue?.members, !rows.isEmpty else { return nil }
         var columns: [String] = []
         for row in rows {
             for cell in row.value.objectValue?.members ?? [] where !columns.contains(cell.key) {

@@ -8,7 +8,7 @@ struct RunSection {
     let command: String
     let extras: [RunReport.Extra]
     /// The header fields that are shown elsewhere or in their own table.
-    private static let separate: Set<String> = ["capabilities", "command", "skipped"]
+    private static let separate: Set<String> = ["capabilities", "command", "skipped", "unchecked"]
 
     var markup: Markup {
         """

@@ -30,26 +30,28 @@ struct RunSummary {
         let clauses = run.faultKinds.map { kind in
             FaultDescription.clause(kind, count: run.faults.count { $0.kind == kind })
         }
-        guard let last = clauses.last else { return "and no faults were injected" }
+        guard let last = clauses.last else { return "without any fault" }
         return "while " + (clauses.count == 1 ? last : clauses.dropLast().joined(separator: ", ") + " and " + last)
     }
 
-    /// The sentence that states whether the guarantees held.
+    /// The sentence that states whether the cluster's guarantees held.
     var result: String {
-        let broken = judgements.count { $0.validity == .invalid }
-        let open = judgements.count { $0.validity == .unknown }
-        if judgements.isEmpty { return "The history was not checked." }
+        let guarantees = judgements.filter { $0.subject == .guarantee }
+        let broken = guarantees.count { $0.validity == .invalid }
+        let open = guarantees.count { $0.validity == .unknown }
+        if guarantees.isEmpty { return "The history was not checked." }
         if broken > 0 {
-            return "\(Format.count(broken)) of \(Format.count(judgements.count, "guarantee")) "
+            return "\(Format.count(broken)) of \(Format.count(guarantees.count, "guarantee")) "
                 + (broken == 1 ? "was violated." : "were violated.")
         }
         if open > 0 {
             return
                 """
-                No violation was found, but \(Format.count(open)) of \(Format.count(judgements.count)) guarantees \
+                No violation was found, but \(Format.count(open)) of \(Format.count(guarantees.count)) guarantees \
                 could not be fully checked.
                 """
         }
-        return judgements.count == 1 ? "The only guarantee held." : "All \(judgements.count) guarantees held."
+        if judgements.overallValidity != .valid { return "No violation was found, but a check of the harness failed." }
+        return guarantees.count == 1 ? "The only guarantee held." : "All \(guarantees.count) guarantees held."
     }
 }

@@ -105,6 +105,30 @@ extension Script {
           return [Math.min(...numbers.map(call => calls.start[call])), Math.max(...ends)];
         }
 
+        /** Faults of one kind as bars at the top of the area, each with its name and nodes if there is room. */
+        function drawFaultLane(area, faults) {
+          const { pen } = area;
+          const middle = area.top + laneHeight / 2;
+          drawRowName(area, "fault", middle);
+          let labelEnd = 0;
+          for (const fault of faults) {
+            const edges = faultEdges(area, fault);
+            if (!edges) continue;
+            pen.fillStyle = theme.faults[fault.kind];
+            pen.globalAlpha = 0.4;
+            pen.fillRect(edges[0], area.top + 2, edges[1] - edges[0], laneHeight - 4);
+            pen.globalAlpha = 1;
+            const label = `${run.kinds[fault.kind]} ${fault.nodes.join(", ")}`;
+            const width = pen.measureText(label).width;
+            const left = Math.min(edges[0] + 4, area.right - width);
+            if (left < labelEnd) continue;
+            pen.fillStyle = theme.ink;
+            pen.textAlign = "left";
+            pen.fillText(label, left, middle);
+            labelEnd = left + width + 8;
+          }
+        }
+
         /** The calls of a counter-example, as wide as those that the judge named. */
         function drawExample(canvas) {
           const numbers = numbersIn(canvas.dataset.calls);
@@ -112,7 +136,13 @@ extension Script {
           const [from, to] = spanOf(named);
           const margin = Math.max((to - from) * 0.15, 500);
           const shown = numbers.filter(call => calls.start[call] <= to + margin && endOf(call) >= from - margin);
-          const area = openArea(canvas, lanesHeight(shown), from - margin, to + margin);
+          const faults = run.faults.filter(fault => fault.from <= to + margin && fault.to >= from - margin);
+          const kinds = [...new Set(faults.map(fault => fault.kind))];
+          const area = openArea(canvas, lanesHeight(shown) + kinds.length * laneHeight, from - margin, to + margin);
+          for (const kind of kinds) {
+            drawFaultLane(area, faults.filter(fault => fault.kind === kind));
+            area.top += laneHeight;
+          }
           canvas.boxes = drawLanes(area, shown, new Set(named), -1);
         }
         """#

@@ -12,6 +12,7 @@ extension Style {
         .figures, .legend { display: flex; flex-wrap: wrap; gap: .2rem 1.4rem; }
         nav { display: flex; flex-wrap: wrap; gap: .2rem 1.2rem; margin-top: .8rem; }
 
+        .changes { margin: .6rem 0 1rem; }
         .verdicts { width: 100%; }
         .verdicts .judge > * { padding-top: .7rem; }
         .verdicts th[scope=row] { font-size: 1.05rem; }

@@ -21,6 +21,7 @@ struct AgentsCommand: AsyncParsableCommand {
             executable: options.executable, agents: agents, memories: memories, seed: options.seed)
         do {
             print("held: \(try await scenario.run())")
+            try RunDirectory.markAsPassed(options.directory)
         } catch let error as HarnessError where error.isFinding {
             print("BROKEN with --seed \(options.seed): \(error)")
             throw ExitCode.broken

@@ -15,7 +15,7 @@ struct BlackBoxMutant {
     var affectedNodes: Set<Int>?
     /// Whether the bug is in the clients instead of the nodes.
     var isClientBug = false
-    /// Operations per second, if the default rate is too high.
+    /// Operations per second, instead of the default.
     var rate: Int?
 
     var needsModel: Bool { workload == "meaning" }
@@ -48,8 +48,8 @@ struct BlackBoxMutant {
     ]
 
     private static let disks = [
-        BlackBoxMutant(label: "M12", workload: "set", faults: ["last-copies-stall"]),
-        BlackBoxMutant(label: "M14", workload: "set", faults: ["last-copies-stall"]),
+        BlackBoxMutant(label: "M12", workload: "changes", faults: ["last-copies-stall"]),
+        BlackBoxMutant(label: "M14", workload: "changes", faults: ["last-copies-stall"]),
         BlackBoxMutant(label: "M39", workload: "set", faults: ["last-copies-sync-error"]),
         BlackBoxMutant(label: "M40", workload: "set", faults: ["last-copies-full"]),
         BlackBoxMutant(label: "M58", workload: "set", faults: ["last-copies-new-file"]),
@@ -86,7 +86,7 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M72", workload: "lives", faults: []),
         BlackBoxMutant(label: "M73", workload: "approvals", faults: []),
         BlackBoxMutant(label: "M74", workload: "lives", faults: []),
-        BlackBoxMutant(label: "M75", workload: "memories", faults: ["install"], serveArguments: smallLogs),
+        BlackBoxMutant(label: "M75", workload: "memories", faults: ["install"], serveArguments: smallLogs, rate: 400),
         BlackBoxMutant(label: "M76", workload: "policies", faults: []),
     ]
 
@@ -130,12 +130,12 @@ struct BlackBoxMutant {
     private static let store = [
         BlackBoxMutant(label: "M28", workload: "bank", faults: ["kill"]),
         BlackBoxMutant(label: "M34", workload: "bank", faults: ["kill"]),
-        BlackBoxMutant(label: "M43", workload: "memories", faults: []),
+        BlackBoxMutant(label: "M43", workload: "memories", faults: [], rate: 400),
         BlackBoxMutant(label: "M45", workload: "governance", faults: []),
         BlackBoxMutant(label: "M46", workload: "bank", faults: ["kill"], isClientBug: true),
         // Simulates one node on an older build.
         BlackBoxMutant(label: "M47", workload: "governance", faults: [], affectedNodes: [2]),
-        BlackBoxMutant(label: "M137", workload: "memories", faults: []),
-        BlackBoxMutant(label: "M138", workload: "memories", faults: []),
+        BlackBoxMutant(label: "M137", workload: "memories", faults: [], rate: 400),
+        BlackBoxMutant(label: "M138", workload: "memories", faults: [], rate: 400),
     ]
 }

@@ -21,13 +21,14 @@ struct ChaosCommand: AsyncParsableCommand {
             mixes[name] = nil
         }
         let pairs = [
-            ("register", "processes"), ("list-append", "network"), ("bank", "disks"), ("memories", "members"),
-            ("set", "copies"), ("counter", "late"), ("webhooks", "processes"), ("governance", "decay"),
-            ("watch", "members"), ("leases", "network"), ("history", "disks"), ("erasure", "processes"),
-            ("records", "network"), ("register", "slow"), ("set", "hung"), ("counter", "overload"),
-            ("memories", "defaults"),
+            ("changes", "outages"), ("list-append", "network"), ("bank", "disks"), ("changes", "copies"),
+            ("counter", "late"), ("webhooks", "processes"), ("changes", "decay"), ("watch", "members"),
+            ("leases", "network"), ("history", "disks"), ("erasure", "processes"), ("records", "network"),
+            ("register", "slow"), ("set", "hung"), ("counter", "overload"), ("changes", "defaults"),
         ]
-        let cells = pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
+        let small = mixes["outages"].map { [Campaign.Cell(workload: "changes", mix: $0, nodes: 3)] } ?? []
+        let cells =
+            small + pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(
             cells.map { Self.adaptedToNamespaces($0, common) })
     }
@@ -98,8 +99,6 @@ struct PowerCommand: AsyncParsableCommand {
                 """
             )
         }
-        Runner.printResult(result, console: console)
-        if result.verdict == .invalid { throw ExitCode.broken }
-        if result.verdict == .unknown { throw ExitCode.undecided }
+        try Runner.conclude(result, console: console)
     }
 }

@@ -4,6 +4,7 @@ import Foundation
 import Harness
 import HistoryCheckers
 import Posix
+import Report
 
 /// Runs the cells of a campaign in sequence, and prints a line for each and a Markdown table of recovery times.
 struct CampaignRunner {
@@ -24,22 +25,27 @@ struct CampaignRunner {
         var rows: [Campaign.Row] = []
         console.line("\(cells.count) runs of \(seconds) s with faults; seeds from \(first)")
         console.line(
-            "\("WORKLOAD".padded(12)) \("FAULTS".padded(10)) \("CALLS".padded(7)) \("HAPPENED".padded(46)) VERDICT")
+            "\("WORKLOAD".padded(12)) NODES \("FAULTS".padded(10)) \("CALLS".padded(7)) \("HAPPENED".padded(46)) VERDICT"
+        )
         for (number, cell) in cells.enumerated() {
             let seed = first + UInt64(number)
             let row = try await run(cell, seed)
             rows.append(row)
-            console.line(Self.line(row))
+            console.line(line(row))
             for text in Self.findings(row) { console.line("    \(text)") }
         }
-        try Campaign.writeIndex(rows, to: common.results, title: title)
+        try Campaign.writeIndex(rows, to: common.load.results, title: title)
         let (broken, unknown) = (rows.count { $0.verdict == .invalid }, rows.count { $0.verdict == .unknown })
+        console.line()
+        for changes in CheckedChanges.totals(rows.flatMap { $0.result?.summary.changes ?? [] }) {
+            console.line(changes.line)
+        }
         console.line("\n" + RecoveryTable(rows).markdown)
         console.line(
             "\(rows.count) runs, \(rows.reduce(0) { $0 + ($1.result?.calls ?? 0) }) operations, "
                 + "\(broken) broken, \(unknown) unknown"
         )
-        console.line("reports: \(common.results)/index.html")
+        console.line("reports: \(common.load.results)/index.html")
         if broken > 0 {
             console.line("FAILED: a guarantee was violated")
             throw ExitCode.broken
@@ -57,10 +63,11 @@ struct CampaignRunner {
             workload: cell.workload, faults: mix.faults, seed: seed,
             name: "\(cell.workload)-\(cell.mix.name)-\(seed)")
         options.seconds = seconds
+        options.nodes = cell.nodes ?? common.nodes
         options.usesDefaultSettings = mix.usesDefaultSettings
         var row = Campaign.Row(
             cell: cell, seed: seed, started: ISO8601DateFormatter().string(from: Date()),
-            directory: options.directory)
+            options: options)
         let fixed = options
         let (outcome, signal) = await SignalTrap.run {
             () async -> Result<RunResult, HarnessError> in
@@ -76,26 +83,18 @@ struct CampaignRunner {
         return row
     }
 
-    private static func line(_ row: Campaign.Row) -> String {
+    private func line(_ row: Campaign.Row) -> String {
         let faults = (row.result?.faults ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.proven)" }
         return
-            "\(row.cell.workload.padded(12)) \(row.cell.mix.name.padded(10)) \("\(row.result?.calls ?? 0)".padded(7)) "
+            "\(row.cell.workload.padded(12)) \("\(row.cell.nodes ?? common.nodes)".padded(5)) "
+            + "\(row.cell.mix.name.padded(10)) \("\(row.result?.calls ?? 0)".padded(7)) "
             + "\(faults.joined(separator: ", ").padded(46)) \(row.verdict.rawValue)"
     }
 
     private static func findings(_ row: Campaign.Row) -> [String] {
         guard row.verdict != .valid else { return [] }
-        var texts = row.failure.map { ["the harness failed: \($0)"] } ?? []
-        for judgement in row.result?.judgements ?? [] {
-            texts += judgement.violations.prefix(2).map { "\(judgement.name) BROKEN: \($0.text.prefix(600))" }
-            texts += judgement.unknownReasons.prefix(2).map { "\(judgement.name) unknown: \($0.text.prefix(300))" }
-        }
-        return texts + [
-            """
-            to repeat: mneme-jepsen \
-            \(row.result?.options.command ?? "run --workload \(row.cell.workload) --seed \(row.seed)")
-            """
-        ]
+        let texts = row.result?.summary.findingLines(countMax: 2) ?? ["the harness failed: \(row.failure ?? "")"]
+        return texts + ["to repeat: \(row.commandLine)"]
     }
 }
 

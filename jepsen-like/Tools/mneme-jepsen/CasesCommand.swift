@@ -24,20 +24,19 @@ struct CasesCommand: AsyncParsableCommand {
         let numbers = try Selection.of(only, from: NamedCase.all.map(\.number), flag: "--only")
         let chosen = NamedCase.all.filter { numbers?.contains($0.number) ?? true }
         let seed = common.freshSeed()
-        let runs = try chosen.map {
-            try common.runOptions(workload: "cases", faults: [], seed: seed, name: "case-\($0.number)")
-        }
         let console = Console()
-        let (results, signal) = await SignalTrap.run {
+        let (outcome, signal) = await SignalTrap.run { () async -> Result<[CaseResult], any Error> in
             var results: [CaseResult] = []
-            for (scenario, options) in zip(chosen, runs) where !Task.isCancelled {
-                let result = await Self.runCase(scenario, options, console)
+            for scenario in chosen where !Task.isCancelled {
+                let result: CaseResult
+                do { result = try await runCase(scenario, seed, console) } catch { return .failure(error) }
                 guard !Task.isCancelled else { break }
                 results.append(result)
                 console.line(Self.line(scenario, result))
             }
-            return results
+            return .success(results)
         }
+        let results = try outcome.get()
         if let signal {
             Console.error("interrupted; all nodes were stopped and their files removed")
             throw ExitCode(128 + signal)
@@ -46,7 +45,9 @@ struct CasesCommand: AsyncParsableCommand {
         let broken = results.count { if case .broken = $0.failure { true } else { false } }
         let unprovoked = results.count { $0.failure != nil } - broken
         console.line("\(results.count) cases, \(broken) broken, \(unprovoked) not provoked")
-        if broken + unprovoked > 0 { console.line("histories, data and logs of these cases: \(common.results)/case-…") }
+        if broken + unprovoked > 0 {
+            console.line("histories, data and logs of these cases: \(common.load.results)/case-…")
+        }
         if broken > 0 { throw ExitCode.broken }
         if unprovoked > 0 { throw ExitCode.undecided }
     }
@@ -55,15 +56,17 @@ struct CasesCommand: AsyncParsableCommand {
     /// the timing is easy to miss.
     private static let triesMax = 3
 
-    private static func runCase(_ scenario: NamedCase, _ options: RunOptions, _ console: Console) async -> CaseResult {
+    private func runCase(_ scenario: NamedCase, _ seed: UInt64, _ console: Console) async throws -> CaseResult {
         var tries = 1
         while true {
-            var result = await runOnce(scenario, options)
+            let options = try common.runOptions(
+                workload: "cases", faults: [], seed: seed, name: "case-\(scenario.number)")
+            var result = await Self.runOnce(scenario, options)
             result.tries = tries
-            guard case .unprovoked(let reason) = result.failure, tries < triesMax, !Task.isCancelled else {
+            guard case .unprovoked(let reason) = result.failure, tries < Self.triesMax, !Task.isCancelled else {
                 return result
             }
-            console.line("\(scenario.number.padded(5)) try \(tries) of \(triesMax), not provoked: \(reason)")
+            console.line("\(scenario.number.padded(5)) try \(tries) of \(Self.triesMax), not provoked: \(reason)")
             tries += 1
         }
     }

@@ -3,6 +3,8 @@ import ClusterTools
 import Foundation
 import Harness
 import HistoryCheckers
+import JSON
+import Report
 
 /// `mneme-jepsen check`: checks histories that are stored in files.
 ///
@@ -72,9 +74,8 @@ struct CheckCommand: AsyncParsableCommand {
                 if result == .valid { result = .unknown }
             }
             print("\(file): \(result.rawValue) (\(name), \(history.events.count) events)")
-            for judgement in judgements {
-                for violation in judgement.violations { print("  \(judgement.name): BROKEN: \(violation.text)") }
-                for doubt in judgement.unknownReasons { print("  \(judgement.name): unknown: \(doubt.text)") }
+            for line in TerminalReport(history: history, judgements: judgements).findingLines(countMax: .max) {
+                print("  \(line)".escapedBlock)
             }
             if result == .invalid || worst == .valid { worst = result }
         }

@@ -6,20 +6,13 @@ import Posix
 
 /// The flags shared by all commands that start a cluster.
 ///
-/// They also locate the executable under test, the preload libraries and the results directory.
+/// They also locate the executable under test and the preload libraries.
 struct CommonOptions: ParsableArguments {
     @Option(help: "Node executable to test. (default: mneme in this program's directory)")
     var mneme: String?
-    @Option(help: "Directory for histories and reports, with one subdirectory per run.")
-    var results = ".build/jepsen"
-    @Option(help: "Random seed, to repeat the same choices. (default: random)")
-    var seed: UInt64?
+    @OptionGroup var load: LoadOptions
     @Option(help: "Number of nodes in the initial cluster, or in each shard, 1 to 9.")
     var nodes = 5
-    @Option(help: "Total operations per second of all clients.")
-    var rate = 150
-    @Option(help: "Number of clients, 1 to 200.")
-    var clients = 10
     @Option(help: "Directory of the embedding model, for vector search. (default: none)")
     var model: String?
     @Option(help: "Executable of an earlier build on which half of the nodes start.")
@@ -37,20 +30,17 @@ struct CommonOptions: ParsableArguments {
 
     var executableDirectory: String { (SystemText.ownExecutable() as NSString).deletingLastPathComponent }
 
-    /// - Parameter name: The name of the run's subdirectory in `results`.
+    /// - Parameter name: The name of the run's subdirectory, to which a number is added if it is taken.
     func runOptions(workload: String, faults: [String], seed: UInt64, name: String) throws -> RunOptions {
         let executable = mneme ?? executableDirectory + "/mneme"
         guard FileManager.default.isExecutableFile(atPath: executable) else {
             throw ValidationError("--mneme: \(executable) is not an executable; build it with 'make build'")
         }
-        let directory = URL(fileURLWithPath: results).appendingPathComponent(name).path
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        var options = RunOptions(
-            workload: workload, faults: faults, seed: seed, directory: directory,
-            executable: URL(fileURLWithPath: executable).path, libraries: executableDirectory)
+        var options = load.runOptions(workload: workload, faults: faults, seed: seed)
+        options.executable = URL(fileURLWithPath: executable).path
+        options.libraries = executableDirectory
+        if let mneme { options.pathArguments += ["--mneme", mneme] }
         options.nodes = nodes
-        options.rate = rate
-        options.clients = clients
         options.modelDirectory = model
         options.otherExecutable = otherMneme
         options.usesNamespaces = namespaces
@@ -58,10 +48,10 @@ struct CommonOptions: ParsableArguments {
         options.smallDisksDataMebibytes = smallDisks
         options.keepsData = keep
         options.isTestBuild = testBuild
-        return options
+        return try load.claimingDirectory(options, name)
     }
 
-    func freshSeed() -> UInt64 { seed ?? UInt64.random(in: 1...999_999_999) }
+    func freshSeed() -> UInt64 { load.freshSeed() }
 }
 
 /// The exit codes for a violation, an inconclusive run and a failure of the harness.

@@ -14,6 +14,7 @@ struct MnemeJepsen: AsyncParsableCommand {
             Examples:
               mneme-jepsen chaos                                     # ten-minute overall test
               mneme-jepsen run --workload bank --faults kill,partition --seconds 30
+              mneme-jepsen external --endpoints a:9077,b:9077,c:9077 # check a cluster of your own
               mneme-jepsen check history.jsonl                       # check a stored history (JSON lines or EDN)
               mneme-jepsen list                                      # list the workloads and faults
 
@@ -23,6 +24,7 @@ struct MnemeJepsen: AsyncParsableCommand {
         subcommands: [
             ChaosCommand.self, RunCommand.self, MatrixCommand.self, PowerCommand.self, CasesCommand.self,
             CheckCommand.self, SabotageCommand.self, MutantsCommand.self, ListCommand.self, AgentsCommand.self,
+            ExternalCommand.self,
         ])
 
     /// Gives a failure of the harness its own exit code, so that it cannot be mistaken for a violation.

@@ -75,7 +75,9 @@ struct MutantsCommand: AsyncParsableCommand {
         let deadline = ContinuousClock.now + .seconds(60 * minutes)
         while ContinuousClock.now < deadline {
             let result = try await Runner.run(try options(for: mutant), console: console, isQuiet: true)
-            if let alarm = Self.firstViolation(in: result) { return alarm }
+            guard let alarm = Self.firstViolation(in: result) else { continue }
+            try RunDirectory.markAsExpected(result.options)
+            return alarm
         }
         return nil
     }
@@ -90,7 +92,7 @@ struct MutantsCommand: AsyncParsableCommand {
         options.mutantNodes = mutant.affectedNodes
         options.clientMutant = mutant.isClientBug
         options.isTestBuild = true
-        options.rate = mutant.rate ?? common.rate
+        options.rate = mutant.rate ?? common.load.rate
         options.serveArguments = mutant.serveArguments
         // Without vector search, computing embeddings would only waste CPU time.
         options.modelDirectory = mutant.needsModel ? common.model : nil

@@ -26,7 +26,7 @@ struct RunCommand: AsyncParsableCommand {
     var mutantNodes: String?
     @Flag(help: ArgumentHelp("Make clients treat a lost response as a failure.", visibility: .hidden))
     var clientMutant = false
-    @Option(help: ArgumentHelp("Deliberate bug to enable in the harness: H1 to H12.", visibility: .hidden))
+    @Option(help: ArgumentHelp("Deliberate bug to enable in the harness, or lie to tell.", visibility: .hidden))
     var sabotage: String?
 
     func run() async throws {
@@ -44,16 +44,10 @@ struct RunCommand: AsyncParsableCommand {
         options.mutant = mutant
         options.mutantNodes = try mutantNodes.map(Self.nodeIndices)
         options.clientMutant = clientMutant
-        if let sabotage {
-            guard let chosen = Sabotage(rawValue: sabotage) else {
-                throw ValidationError("--sabotage must be H1 to H12")
-            }
-            options.sabotage = chosen
-        }
-        let result = try await Runner.run(options, console: Console())
-        Runner.printResult(result, console: Console())
-        if result.verdict == .invalid { throw ExitCode.broken }
-        if result.verdict == .unknown { throw ExitCode.undecided }
+        options.sabotage = sabotage.flatMap(Sabotage.init)
+        if options.sabotage == nil { options.lie = try Selection.lie(sabotage) }
+        let console = Console()
+        try Runner.conclude(try await Runner.run(options, console: console), console: console)
     }
 
     private static func nodeIndices(_ text: String) throws -> Set<Int> {

@@ -24,34 +24,32 @@ enum Runner {
         switch outcome {
         case .success(let result): return result
         case .failure(let error):
-            Console.error("Error: \(error)\n  repeat it with: mneme-jepsen \(options.command)")
+            Console.error(block: "Error: \(error)\n  repeat it with: \(options.commandLine)")
             throw ExitCode.harnessFailed
         }
     }
 
-    static func printResult(_ result: RunResult, console: Console) {
-        for judgement in result.judgements {
-            let facts = judgement.statistics.prefix(6).map { "\($0.name) \($0.value.text)" }.joined(separator: ", ")
-            console.line("  \(judgement.name.padded(16)) \(judgement.validity.rawValue.padded(8)) \(facts.prefix(150))")
-            for violation in judgement.violations.prefix(5) { console.line("    BROKEN: \(violation.text)") }
-            for doubt in judgement.unknownReasons.prefix(5) { console.line("    unknown: \(doubt.text)") }
-        }
+    /// Prints the results of a run.
+    /// - Throws: `ExitCode` unless it passed.
+    static func conclude(_ result: RunResult, console: Console) throws {
+        for line in result.summary.lines { console.line(line) }
         let faults = result.faults.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.proven)" }.joined(
             separator: ", ")
+        let injected = "; faults that happened: \(faults.isEmpty ? "none" : faults)"
         console.line(
-            "\(result.calls) operations, \(result.acknowledged) acknowledged; "
-                + "faults that happened: \(faults.isEmpty ? "none" : faults)"
-        )
+            "\(result.calls) operations, \(result.acknowledged) acknowledged"
+                + (result.options.endpoints.isEmpty ? injected : ""))
         // There is no report if the nodes never started.
         let report = "\(result.options.directory)/report.html"
         if FileManager.default.fileExists(atPath: report) { console.line("report: \(report)") }
         switch result.verdict {
         case .valid: console.line("PASSED: every guarantee held")
         case .invalid:
-            console.line("FAILED: a guarantee was violated. Repeat with: mneme-jepsen \(result.options.command)")
+            console.line("FAILED: a guarantee was violated. Repeat with: \(result.options.commandLine)")
+            throw ExitCode.broken
         case .unknown:
-            console.line(
-                "INCONCLUSIVE: something could not be checked. Repeat with: mneme-jepsen \(result.options.command)")
+            console.line("INCONCLUSIVE: something could not be checked. Repeat with: \(result.options.commandLine)")
+            throw ExitCode.undecided
         }
     }
 }

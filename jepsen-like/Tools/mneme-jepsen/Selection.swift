@@ -1,4 +1,5 @@
 import ArgumentParser
+import Harness
 
 /// Parses the comma-separated names of flags such as `--only`.
 ///
@@ -20,5 +21,14 @@ enum Selection {
             throw ValidationError("\(flag): no name given; valid names: \(all.joined(separator: ", "))")
         }
         return chosen
+    }
+
+    /// Returns the lie that `--sabotage` names, or nil if the flag was not given.
+    static func lie(_ name: String?) throws -> Lie? {
+        guard let name else { return nil }
+        guard let lie = Lie.all.first(where: { $0.name == name }) else {
+            throw ValidationError("--sabotage: unknown name '\(name)'; see 'mneme-jepsen sabotage --help'")
+        }
+        return lie
     }
 }

@@ -127,13 +127,24 @@ extension Call: CustomStringConvertible {
         case .unknown: text += " ms, unknown)"
         }
         if let index { text += " at index \(index)" }
-        if let error { text += ": \(error.prefix(120))" }
+        if let error { text += ": \(Call.message(in: error).prefix(120))" }
         return text
     }
 
+    /// Reduces a status and a JSON body, which may be truncated, to the status and the body's `error` text.
+    private static func message(in error: String) -> String {
+        guard let field = error.firstRange(of: #""error":""#) else { return error }
+        let text = error[field.upperBound...].replacing(#"\""#, with: "'").prefix { $0 != "\"" }
+        return "\(error.prefix { $0 != " " }) \(text)"
+    }
+
     private static func shortened(_ value: JSONValue) -> String {
-        let text = value.text
-        return text.count <= 200 ? text : text.prefix(197) + "..."
+        let text = value.words
+        guard text.count > 200 else { return text }
+        // The beginning of a list of objects says nothing about the one that a finding names.
+        let items = value.arrayValue ?? value.objectValue?.members.map(\.value) ?? []
+        let isList = !items.isEmpty && items.allSatisfy { $0.objectValue != nil }
+        return isList ? "a list of \(items.count)" : text.prefix(197) + "..."
     }
 
     private static func milliseconds(_ nanoseconds: Int64) -> String {

@@ -20,27 +20,22 @@ public struct FaultRecovery: Hashable, Sendable {
     }
 }
 
-/// Checks that clients were not without a successful call for longer than each kind of fault allows.
-///
-/// Measures how long clients waited after each fault, and checks the faults that the cluster must mask.
+/// Measures how long clients waited after each fault.
 ///
 /// Every nemesis event counts as one injection, at the time when it took effect. The event's function names the kind of
 /// fault; healing is also a kind.
 ///
-/// Time without client requests does not count as waiting. A kind of fault is checked only if the caller gives a limit
-/// for it.
+/// Time without client requests does not count as waiting. `ProgressChecker` has the limits that a cluster must keep.
 public enum AvailabilityChecker {
-    /// Measures the recovery from every fault and compares the gaps in service with their limits.
+    /// Measures the recovery from every fault.
     /// - Parameters:
     ///   - events: the whole history, so that event positions match those of other checkers.
-    ///   - gapLimitsNanoseconds: for each kind of fault that must be masked, the longest time allowed without a
-    ///     successful call.
     ///   - ignoredKinds: nemesis events that are not faults, such as status polls of the nodes.
     /// - Returns: the result, and the recoveries sorted by kind.
     public static func check(
-        _ events: [Event], gapLimitsNanoseconds: [String: Int64] = [:], ignoredKinds: Set<String> = []
+        _ events: [Event], ignoredKinds: Set<String> = []
     ) -> (result: CheckResult, recoveries: [FaultRecovery]) {
-        var result = CheckResult("availability")
+        var result = CheckResult("availability", subject: .measurement)
         let calls: [Call]
         do throws(HistoryError) { calls = try Call.pair(events) } catch {
             result.markUnknown(error.description)
@@ -59,21 +54,8 @@ public enum AvailabilityChecker {
                 fullRate: timeline.fullRate(after: fault.nanoseconds),
                 longestGap: timeline.longestGap(from: fault.nanoseconds, until: next?.nanoseconds ?? .max))
             samples[fault.function, default: []].append(sample)
-            guard let limit = gapLimitsNanoseconds[fault.function], let gap = sample.longestGap,
-                gap.nanoseconds > limit
-            else { continue }
-            result.addViolation(
-                """
-                no operation succeeded for \(gap.nanoseconds / 1_000_000) ms after \(fault.function); the limit is \
-                \(limit / 1_000_000) ms
-                """,
-                events: [position, gap.endPosition])
-        }
-        for kind in gapLimitsNanoseconds.keys.sorted() where samples[kind] == nil {
-            result.markUnknown("\(kind) has a recovery time limit, but was never injected")
         }
         let recoveries = samples.keys.sorted().map { recovery($0, samples[$0] ?? []) }
-        result.requireAny(requests.count { $0.outcome == .ok }, "successful call")
         addStatistics(requests, recoveries, &result)
         return (result, recoveries)
     }
@@ -81,7 +63,7 @@ public enum AvailabilityChecker {
     private struct Sample {
         var firstSuccess: Int64?
         var fullRate: Int64?
-        var longestGap: SuccessTimeline.Gap?
+        var longestGap: Int64?
     }
 
     private static func recovery(_ kind: String, _ samples: [Sample]) -> FaultRecovery {
@@ -89,7 +71,7 @@ public enum AvailabilityChecker {
             kind: kind, injections: samples.count,
             firstSuccess: DurationQuantiles(samples.compactMap(\.firstSuccess)),
             fullRate: DurationQuantiles(samples.compactMap(\.fullRate)),
-            longestGap: DurationQuantiles(samples.compactMap { $0.longestGap?.nanoseconds }))
+            longestGap: DurationQuantiles(samples.compactMap(\.longestGap)))
     }
 
     private static func addStatistics(_ calls: [Call], _ recoveries: [FaultRecovery], _ result: inout CheckResult) {

@@ -33,7 +33,7 @@ public enum KeptPromiseChecker {
     private static func problem(_ call: Call) -> String? {
         for member in call.input["expects"]?.objectValue?.members ?? [] {
             let found = call.output[member.key] ?? .null
-            if found != member.value { return "\(member.key) is \(found.text), not \(member.value.text)" }
+            if found != member.value { return "\(member.key) is \(found.words), not \(member.value.words)" }
         }
         for member in call.input["least"]?.objectValue?.members ?? [] {
             // The client observed an expiry earlier, but the memory may have lost its expiry since, which is allowed.

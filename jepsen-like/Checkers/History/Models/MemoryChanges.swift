@@ -20,7 +20,7 @@ struct MemoryChanges {
         for call in calls where call.outcome != .fail {
             let id = MemoryChanges.id(of: call)
             switch call.function {
-            case "store":
+            case _ where MemoryChecker.creations.contains(call.function):
                 if let id {
                     stored.insert(id)
                     acknowledgedStores += 1
@@ -38,9 +38,9 @@ struct MemoryChanges {
         }
     }
 
-    /// The id of the memory that a change or a `get` addresses; nil for a store without a response.
+    /// The id of the memory that a change addresses; nil for a store without a response.
     static func id(of call: Call) -> JSONValue? {
-        call.function == "store" ? call.output["id"] : call.input["id"] ?? call.input
+        MemoryChecker.creations.contains(call.function) ? call.output["id"] : call.input["id"] ?? call.input
     }
 
     /// Returns the ids that a search must find: the matching memories that cannot have changed between the completion

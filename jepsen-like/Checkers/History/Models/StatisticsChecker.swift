@@ -9,12 +9,12 @@ public enum StatisticsChecker {
     /// The read-only functions. Receiving a webhook counts as a read.
     public static let readFunctions: Set<String> = [
         "read", "get", "list", "look", "search", "recall", "final", "follow", "history", "progress", "scan",
-        WebhookChecker.eventFunction,
+        "get-links", "get-policy", "get-approved", "list-tried", "list-approved", WebhookChecker.eventFunction,
     ]
 
     /// Checks the mix of operations and the timestamps of the calls, given in invocation order.
     public static func check(_ calls: [Call], readFunctions: Set<String> = readFunctions) -> CheckResult {
-        var result = CheckResult("statistics")
+        var result = CheckResult("statistics", subject: .harness)
         let functions = Dictionary(grouping: calls, by: \.function)
         for (function, calls) in functions.sorted(by: { $0.key < $1.key })
         where !calls.contains(where: { $0.outcome == .ok }) {

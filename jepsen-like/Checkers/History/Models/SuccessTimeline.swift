@@ -3,15 +3,9 @@
 /// Each measure starts at a given time, and its cost is proportional to the part of the run that it covers.
 struct SuccessTimeline {
     /// A period in which clients sent requests and none succeeded.
-    struct Gap {
-        var nanoseconds: Int64
-        /// The history position of the event that ended the gap.
-        var endPosition: Int
-    }
     private struct Span {
         var start: Int64
         var end: Int64
-        var endPosition: Int
     }
     private static let second: Int64 = 1_000_000_000
     /// The baseline rate is the mean over this period before a fault, or since the start of the run if that is shorter.
@@ -45,13 +39,12 @@ struct SuccessTimeline {
         var gaps: [Span] = []
         var waitingSince: Int64?
         var openCalls = 0
-        var last: (nanoseconds: Int64, position: Int) = (0, 0)
-        for (position, event) in events.enumerated()
-        where event.process != Event.nemesis && event.function != WebhookChecker.eventFunction {
-            let isIdle = openCalls == 0 && event.nanoseconds - last.nanoseconds > idleNanoseconds
+        var last: Int64 = 0
+        for event in events where event.process != Event.nemesis && event.function != WebhookChecker.eventFunction {
+            let isIdle = openCalls == 0 && event.nanoseconds - last > idleNanoseconds
             if isIdle, let since = waitingSince {
                 // The clients stopped sending requests, which ends the gap.
-                gaps.append(Span(start: since, end: last.nanoseconds, endPosition: last.position))
+                gaps.append(Span(start: since, end: last))
                 waitingSince = nil
             }
             switch event.kind {
@@ -60,16 +53,13 @@ struct SuccessTimeline {
                 openCalls += 1
             case .ok:
                 openCalls -= 1
-                gaps.append(
-                    Span(start: waitingSince ?? event.nanoseconds, end: event.nanoseconds, endPosition: position))
+                gaps.append(Span(start: waitingSince ?? event.nanoseconds, end: event.nanoseconds))
                 waitingSince = openCalls > 0 ? event.nanoseconds : nil
             case .fail, .info: openCalls -= 1
             }
-            last = (event.nanoseconds, position)
+            last = event.nanoseconds
         }
-        if let since = waitingSince {
-            gaps.append(Span(start: since, end: last.nanoseconds, endPosition: last.position))
-        }
+        if let since = waitingSince { gaps.append(Span(start: since, end: last)) }
         return gaps
     }
 
@@ -102,14 +92,11 @@ struct SuccessTimeline {
 
     /// Returns the longest gap that overlaps the period from `start` to `end`, excluding any part before `start`.
     /// Returns nil if clients sent no requests.
-    func longestGap(from start: Int64, until end: Int64) -> Gap? {
-        var longest: Gap?
+    func longestGap(from start: Int64, until end: Int64) -> Int64? {
+        var longest: Int64?
         var number = SuccessTimeline.firstIndex(gaps) { $0.end > start }
         while number < gaps.count, gaps[number].start < end {
-            let length = gaps[number].end - max(gaps[number].start, start)
-            if length > longest?.nanoseconds ?? -1 {
-                longest = Gap(nanoseconds: length, endPosition: gaps[number].endPosition)
-            }
+            longest = max(longest ?? 0, gaps[number].end - max(gaps[number].start, start))
             number += 1
         }
         return longest

@@ -3,26 +3,24 @@ import JSON
 /// Checks that searches return the memories that exist, and only those.
 ///
 /// Functions:
-/// - `store` with `{"title", "content", "word"}` → `{"id", "version"}`. `word` occurs in the content of this memory and
-///   of no other. Each title is used once.
+/// - `store`, `remember` and `correct` with `{"content", "word"?}` → `{"id"}`. `word` occurs in the content of this
+///   memory and of no other. Each title is used once.
 /// - `update` with `{"id", "content", "word"?}` → `{"version"}`. Without `word`, the new content has no unique word.
 /// - `delete` with the id.
-/// - `get` with the id → the content, or `null`. The register checker verifies the content.
 /// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → `[id]`. `expects` lists memories that
 ///   must be found although the query is not their word, such as the only memory that matches a filter. `only` means
 ///   that no other memory matches the filter.
 ///
-/// An `update` or `delete` that failed with a 404 `error` reported the memory as missing. Only `delete` removes a
-/// memory.
+/// Only `delete` removes a memory.
 ///
 /// A memory must be found by its word if its last change was acknowledged before the search was invoked and no later
 /// operation may have changed or deleted it. A `search` must then not find it by another word. A memory must not be
-/// returned after its deletion was acknowledged, or reported as missing if it was never deleted. Only stored memories
-/// may be returned. Nothing is required of a memory that may be changing concurrently.
-public enum MemoryChecker {
-    /// Checks every search and lookup among the calls, given in invocation order.
+/// returned after its deletion was acknowledged. Only stored memories may be returned. Nothing is required of a memory
+/// that may be changing concurrently.
+public enum SearchChecker {
+    /// Checks every search among the calls, given in invocation order.
     public static func check(_ calls: [Call]) -> CheckResult {
-        var result = CheckResult("memories")
+        var result = CheckResult("search")
         var memories = MemoryChanges(calls)
         let searches = calls.filter { ["search", "recall"].contains($0.function) && $0.outcome == .ok }
         var (required, returned, afterDeletion) = (0, 0, 0)
@@ -52,7 +50,6 @@ public enum MemoryChecker {
             if let first = memories.firstDeletion, first < search.invoked { afterDeletion += 1 }
         }
         checkUnexpectedIDs(searches, &memories, &result)
-        for call in calls { checkLookup(call, memories, &result) }
         result.requireAny(memories.acknowledgedStores, "acknowledged store")
         result.requireAny(searches.count, "successful search")
         result.requireAny(required, "memory that a search had to find")
@@ -64,24 +61,11 @@ public enum MemoryChecker {
         return result
     }
 
-    /// Checks the response to an operation that addresses one memory by id.
-    private static func checkLookup(_ call: Call, _ memories: MemoryChanges, _ result: inout CheckResult) {
-        guard let id = MemoryChanges.id(of: call) else { return }
-        switch (call.function, call.outcome) {
-        case ("get", .ok):
-            if !call.output.isNull { checkReturned(id, call, memories, &result) }
-        case ("update", .fail), ("delete", .fail):
-            // A write tests for the memory at its own position in the log, so its 404 is as binding as a read.
-            if call.status == 404 { checkMissing(id, call, memories, &result) }
-        default: break
-        }
-    }
-
     private static func checkReturned(
         _ id: JSONValue, _ search: Call, _ memories: MemoryChanges, _ result: inout CheckResult
     ) {
         guard let changes = memories.changes[id] else { return }
-        let stores = changes.filter { $0.function == "store" }
+        let stores = changes.filter { MemoryChecker.creations.contains($0.function) }
         if !stores.isEmpty, stores.allSatisfy({ $0.invoked > search.completed }) {
             result.addViolation("memory \(id.text) was returned before it was stored", by: [search, stores[0]])
         }
@@ -93,17 +77,6 @@ public enum MemoryChecker {
         if stores.contains(where: { $0.completed > deletion.invoked && $0.invoked < search.completed }) { return }
         result.addViolation(
             "memory \(id.text) was returned after its deletion was acknowledged", by: [deletion, search])
-    }
-
-    private static func checkMissing(
-        _ id: JSONValue, _ refused: Call, _ memories: MemoryChanges, _ result: inout CheckResult
-    ) {
-        let changes = memories.changes[id] ?? []
-        let store = changes.first { $0.function == "store" && $0.completed < refused.invoked }
-        let mayBeGone = changes.contains { $0.function == "delete" && $0.invoked < refused.completed }
-        guard let store, !mayBeGone else { return }
-        result.addViolation(
-            "memory \(id.text) was reported missing, but it was stored and never deleted", by: [store, refused])
     }
 
     /// Checks that each returned id without an acknowledged store can be attributed to a separate indeterminate store.
