@@ -60,6 +60,6 @@ import Testing
         harness.markUnknown("nothing was injected")
         let summary = RunSummary(
             header: JSONObject(), run: RunAnalysis(Self.history), judgements: [CheckResult("wire"), harness])
-        #expect(summary.result == "No violation was found, but a check of the harness failed.")
+        #expect(summary.result == "No violation was found, but the run is inconclusive.")
     }
 }

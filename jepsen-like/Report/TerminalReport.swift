@@ -3,7 +3,7 @@ import JSON
 
 /// The results of a run as lines of plain text, in the order of the HTML report.
 public struct TerminalReport: Sendable {
-    private static let findingsMax = 5
+    private static let findingsMax = 3
     private static let statisticsMax = 6
 
     /// The kinds of change that the run checked.
@@ -51,26 +51,34 @@ public struct TerminalReport: Sendable {
 
     private func line(_ judgement: CheckResult) -> String {
         if let checked = changes.first(where: { $0.kind.rawValue == judgement.name }) { return checked.line }
+        if judgement.subject == .measurement { return Self.line(judgement.name, "measured", waits(judgement)) }
         // Only the HTML report has room for a table.
-        var facts = judgement.statistics.filter { !Format.isTable($0.value) }.prefix(Self.statisticsMax)
+        let facts = judgement.statistics.filter { !Format.isTable($0.value) }.prefix(Self.statisticsMax)
             .map { "\(Format.words($0.name)) \(Format.statistic($0.value))" }
-        guard judgement.subject == .measurement else {
-            return Self.line(judgement.name, judgement.validity.rawValue, facts.joined(separator: ", "))
+        return Self.line(judgement.name, judgement.validity.rawValue, facts.joined(separator: ", "))
+    }
+
+    /// Describes how long clients waited.
+    private func waits(_ availability: CheckResult) -> String {
+        let latencies = availability.statistics.first { $0.name == "latency_ms" }?.value
+        var facts = ["p50", "p99", "max"].compactMap { name in
+            latencies?[name]?.doubleValue.map { "\(name) \(Format.duration(nanoseconds: Int64($0 * 1e6)))" }
         }
         if let gap = recoveries.compactMap(\.longestGap.maximum).max() {
             facts.append("longest time without a success \(Format.duration(nanoseconds: gap))")
         }
-        return Self.line(judgement.name, "", facts.joined(separator: ", "))
+        return facts.joined(separator: ", ")
+    }
+
+    private static func lines(_ entry: FindingList.Entry, as label: String) -> [String] {
+        let details = entry.evidence.split(separator: "\n").map(String.init) + [entry.faultSentence].compactMap(\.self)
+        return ["\(label): \(entry.sentence)"] + details.map { "  \($0)" }
     }
 
     private static func lines(_ checker: FindingList.CheckerFindings, countMax: Int) -> [String] {
-        let violations = checker.violations.prefix(countMax).flatMap { entry in
-            let details =
-                entry.evidence.split(separator: "\n").map(String.init) + [entry.faultSentence].compactMap(\.self)
-            return ["BROKEN: \(entry.sentence)"] + details.map { "  \($0)" }
-        }
+        let violations = checker.violations.prefix(countMax).flatMap { lines($0, as: "BROKEN") }
         let omitted = checker.judgement.violationCount - min(countMax, checker.violations.count)
         return violations + (omitted > 0 ? ["and \(Format.count(omitted, "more contradiction"))"] : [])
-            + checker.doubts.prefix(countMax).map { "unknown: \($0.finding.text)" }
+            + checker.doubts.prefix(countMax).flatMap { lines($0, as: "unknown") }
     }
 }

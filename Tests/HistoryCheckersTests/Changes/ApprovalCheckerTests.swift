@@ -142,6 +142,8 @@ struct ApprovalCheckerTests {
         #expect(afterApproval(second).hasViolation("took an approval, although it is executed"))
         #expect(afterApproval(reject).hasViolation("was rejected, although it is executed"))
         #expect(check(propose, reject, first).hasViolation("although it is rejected"))
+        let own = Call.ok("propose", key: "plan", Self.request.adding("author", "ada"), ["pending": "p"])
+        #expect(check(own, first).hasViolation("approved by its own requester"))
         #expect(check(propose, propose).hasViolation("got the id of"))
     }
 

@@ -96,6 +96,20 @@ struct MemoryCheckerTests {
         #expect(check(store, second.failing("mismatch")).hasViolation("nobody corrected it"))
     }
 
+    @Test func `the hits of a recall are reads, which also show a correction`() {
+        let correct = Call.ok("correct", key: "a", ["id": "m", "content": "a"], ["id": "a"])
+        let recall = { (hit: JSONValue) in Call.ok("recall", ["query": "w"], [hit.adding("id", "m")]) }
+        #expect(check(store, correct, recall(["content": "first", "is_corrected": true])).validity == .valid)
+        #expect(check(store, correct, recall(["is_corrected": false])).hasViolation("has lost its correction"))
+        #expect(check(store, recall(["content": "other"])).hasViolation("has the content"))
+    }
+
+    @Test func `a version must rise, a list has no duplicates, and a valid write is not refused`() {
+        #expect(check(store, .ok("update", update.input, ["version": 1])).hasViolation("got the version 1 after"))
+        #expect(check(store, list(row("m"), row("m"))).hasViolation("has one memory twice"))
+        #expect(check(store, update.failing("400 invalid"), list(row("m"))).validity == .unknown)
+    }
+
     @Test func `a get that recorded only the content is still checked`() {
         #expect(check(store, get("first")).validity == .valid)
         #expect(check(store, get("other")).validity == .invalid)

@@ -25,9 +25,24 @@ struct PolicyCheckerTests {
 
     @Test func `a write must be treated as the current policy says`() {
         #expect(check(set, held, clear, stored).violationCount == 0)
-        #expect(check(set, stored).hasViolation("was stored instead of held for approval"))
-        #expect(check(set, clear, held).hasViolation("was held for approval instead of stored"))
+        #expect(check(set, stored).hasViolation("was allowed instead of held for approval"))
+        #expect(check(set, clear, held).hasViolation("was held for approval instead of allowed"))
         #expect(check(set, held.failing("403 denied")).hasViolation("was denied instead of held"))
+    }
+
+    @Test func `a deletion is decided by its own level`() {
+        let input: JSONValue = ["id": "m", "level": "delete"]
+        let deleted = Call.ok("try-policy", key: "p", input, ["id": "m"])
+        let owned = Call.ok("set-policy", key: "p", ["write": "any", "delete": "owner"])
+        #expect(check(stored, set, deleted).violationCount == 0)
+        #expect(check(stored, owned, deleted).hasViolation("a delete was allowed instead of denied"))
+        #expect(check(stored, owned, deleted.failing("403 denied")).violationCount == 0)
+    }
+
+    @Test func `a held write is waiting at the end`() {
+        let waiting: JSONValue = ["r": ["status": "pending", "request": Self.memory]]
+        #expect(check(set, held, .ok("list-held", .null, waiting)).violationCount == 0)
+        #expect(check(set, held, .ok("list-held", .null, [:])).hasViolation("is missing instead of pending"))
     }
 
     @Test func `exactly the permitted writes take effect`() {

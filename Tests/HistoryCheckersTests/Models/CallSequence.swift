@@ -15,10 +15,20 @@ extension Call {
             completed: 0, invokedNanoseconds: time * 1_000_000, endedNanoseconds: time * 1_000_000 + 1, index: index)
     }
 
+    /// The same for a call with another key, or none.
+    static func ok(_ function: String, key: String? = nil, _ input: JSONValue, _ output: JSONValue = .null) -> Call {
+        var call = step(function, input, output)
+        call.key = key
+        return call
+    }
+
     /// This call with a 409 response.
     var refused: Call { ending(.fail, "mismatch") }
     /// This call without a response.
     var unanswered: Call { ending(.unknown, "timed out") }
+
+    /// This call with an error response.
+    func failing(_ error: String) -> Call { ending(.fail, error) }
 
     private func ending(_ outcome: Outcome, _ error: String) -> Call {
         var call = self

@@ -39,9 +39,14 @@ public struct GovernanceWorkload: Workload {
     }
 
     public func step(_ worker: inout Worker) async {
-        guard !worker.rng.chance(2, of: 5), let proposal = worker.bed.recent("proposals", among: 3, &worker.rng) else {
-            return await Self.propose(&worker)
+        let recent = worker.rng.chance(3, of: 5) ? nil : worker.bed.recent("proposals", among: 4, &worker.rng)
+        guard let proposal = recent == nil ? await Self.propose(&worker) : recent else { return }
+        // Even a short run needs a rejection that succeeds.
+        if recent == nil, worker.bed.nextCount(of: "proposed") == 1 {
+            return await Self.vote("reject", on: proposal, &worker)
         }
+        // Some proposals stay open for other clients, or until the end.
+        if recent == nil, worker.rng.chance(1, of: 3) { return }
         if worker.rng.chance(1, of: 2) {
             // The rival uses another node.
             let rival = worker.rival()
@@ -57,7 +62,8 @@ public struct GovernanceWorkload: Workload {
         }
     }
 
-    private static func propose(_ worker: inout Worker) async {
+    /// - Returns: The proposal as it is shared with the other clients, or nil unless it was acknowledged.
+    private static func propose(_ worker: inout Worker) async -> JSONValue? {
         let bed = worker.bed
         let number = bed.uniqueNumber()
         let name = "plan \(number)"
@@ -73,13 +79,15 @@ public struct GovernanceWorkload: Workload {
             body = MemoryFields.remembered(number, "approve \(name)", in: namespace)
             request = ClientRequest.post("/api/v2/remember", body).by(requester)
         }
-        let input = body.adding("quorum", .count(quorum)).adding("author", .string(requester))
+        let input = MemoryFields.promised(by: body, author: requester).adding("quorum", .count(quorum))
         let id = { (response: JSONValue) in response["errors"] == [] ? importedID : response["pending_id"] }
         let response = await worker.change("propose", key: name, input, request) { response in
             id(response).map { ["pending": $0] } ?? response
         }
-        guard let id = response.flatMap(id) else { return }
-        bed.remember("proposals", ["pending": id, "name": .string(name)])
+        guard let id = response.flatMap(id) else { return nil }
+        let proposal: JSONValue = ["pending": id, "name": .string(name)]
+        bed.remember("proposals", proposal)
+        return proposal
     }
 
     /// Returns an import of another agent's proposal, because a key cannot approve its own.
@@ -88,7 +96,7 @@ public struct GovernanceWorkload: Workload {
         let payload = memory.adding("id", .string(UUID().uuidString.lowercased()))
             .adding("metadata", memory["metadata"]?.adding("agent_id", .string(requester)))
             .adding("created_at", now).adding("updated_at", now)
-            .adding("source", "api").adding("confidence", 1.0).adding("access_count", 0)
+            .adding("access_count", 0)
         let row: JSONValue = [
             "id": id, "action_type": "store", "namespace": memory["namespace"] ?? .null, "payload": payload,
             "requested_by": .string(requester), "requested_at": now, "status": "pending",
@@ -112,7 +120,8 @@ public struct GovernanceWorkload: Workload {
     @discardableResult
     private static func send(_ decision: String, on proposal: JSONValue, _ worker: inout Worker) async -> JSONValue? {
         let access = worker.bed.access
-        let agent = access.agent ?? worker.rng.pick(voters)
+        // The requester's own approval must be refused.
+        let agent = access.agent ?? worker.rng.pick(voters + (decision == "approve" ? [requester] : []))
         let id = proposal["pending"] ?? .null
         let request = access.request(.post("/api/v1/pending/\(id.stringValue ?? "")/\(decision)", [:]), by: agent)
         let input: JSONValue = ["pending": id, "agent": .string(agent)]
@@ -133,30 +142,18 @@ public struct GovernanceWorkload: Workload {
 
     public func finish(_ worker: inout Worker) async {
         let root = Self.root(worker.bed)
-        await worker.read("final") { connection in
-            await MnemeDatabase.listProposals(below: root, on: connection).map { rows in
-                .object(JSONObject((rows.arrayValue ?? []).map { ($0["id"]?.stringValue ?? "", Self.shown($0)) }))
-            }
-        }
+        await worker.listProposals("final", below: root)
         await worker.listMemories("list-approved", below: root)
+        // An external cluster may keep no history.
+        let fewestVersions = worker.bed.mneme == nil ? 1 : 0
         for approved in worker.bed.remembered("approved") {
             await Self.getMemory(of: approved, &worker)
             let target = "/api/v2/memories/\(approved["memory"]?.stringValue ?? "")/history"
             let input: JSONValue = ["pending": approved["pending"] ?? .null]
             await worker.read("history", key: approved["name"]?.stringValue, input, target) {
-                .count($0["versions"]?.arrayValue?.count ?? 0)
+                .count(max(fewestVersions, $0["versions"]?.arrayValue?.count ?? 0))
             }
         }
-    }
-
-    private static func shown(_ row: JSONValue) -> JSONValue {
-        [
-            // One command both approves and executes an action.
-            "status": row["status"] == "approved" ? "executed" : row["status"] ?? .null,
-            "approvals": .array((row["approvals"]?.arrayValue ?? []).compactMap { $0["agent_id"] }),
-            "decided_by": row["decided_by"] ?? .null,
-            "request": MemoryFields.shown(row["payload"] ?? .null).adding("author", row["requested_by"] ?? .null),
-        ]
     }
 
     public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {

@@ -22,6 +22,7 @@ public struct MemoryWorkload: Workload {
     private static let numbersPerNamespace = 200
     /// How many of the newest notes the clients compete for.
     static let activeCount = 20
+    private static let author = "ada"
 
     public init() {}
     public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
@@ -63,13 +64,15 @@ public struct MemoryWorkload: Workload {
 
     /// Creates a memory, reads it and shares it with the other clients.
     /// - Parameters:
-    ///   - promised: The fields that the memory must have. The shared value has them too, with `id` and `name`.
+    ///   - fields: The fields that the request gives the memory. The shared value has them too, with `id` and `name`.
     ///   - pool: The kind under which it is shared.
     private static func create(
-        _ function: String, _ name: String, _ promised: JSONValue, _ request: ClientRequest, in pool: String,
+        _ function: String, _ name: String, _ fields: JSONValue, _ request: ClientRequest, in pool: String,
         _ worker: inout Worker
     ) async {
-        let response = await worker.change(function, key: name, promised, request) {
+        let access = worker.bed.access
+        let promised = MemoryFields.promised(by: fields, author: access.agent ?? author)
+        let response = await worker.change(function, key: name, promised, access.request(request, by: author)) {
             function == "correct"
                 ? MemoryFields.shown($0) : ["id": $0["id"] ?? .null, "version": $0["version"] ?? .null]
         }
@@ -98,18 +101,21 @@ public struct MemoryWorkload: Workload {
     private static func correctFact(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
         let name = "fact \(number)"
-        let content = "The meeting is in room \(number): “Zürich”,\nnext to the \"stairs\""
+        let content = "Meeting \(word(number)) is in room \(number): “Zürich”,\nnext to the \"stairs\""
         guard !worker.rng.chance(1, of: 3), let old = worker.bed.recent("facts", among: 2, &worker.rng) else {
             let body = MemoryFields.remembered(number, content, in: namespace(number, worker.bed))
             let request = ClientRequest.post("/api/v2/remember", body)
-            return await create("remember", name, body.adding("tier", "long"), request, in: "facts", &worker)
+            return await create("remember", name, body, request, in: "facts", &worker)
         }
         // A correction inherits every other field.
-        var promised = old.adding("content", .string(content)).objectValue ?? JSONObject()
-        promised["name"] = nil
+        var fields = old.adding("content", .string(content)).objectValue ?? JSONObject()
+        fields["name"] = nil
         let target = "/api/v2/memories/\(old["id"]?.stringValue ?? "")/correct"
         await create(
-            "correct", name, .object(promised), .post(target, ["content": .string(content)]), in: "facts", &worker)
+            "correct", name, .object(fields), .post(target, ["content": .string(content)]), in: "facts", &worker)
+        // Recall must now mark the old fact.
+        let oldWord = old["content"]?.stringValue?.split(separator: " ").dropFirst().first ?? ""
+        await find(old.adding("word", .string(String(oldWord))), &worker)
     }
 
     private static func update(_ note: JSONValue, _ worker: inout Worker) async {
@@ -147,7 +153,7 @@ public struct MemoryWorkload: Workload {
         let content =
             "of all that was said on evening \(number) she only remembers the gate and the \(commonWord(number))"
         let body: JSONValue = [
-            "title": .string(name), "content": .string(content), "namespace": corner, "tags": [corner],
+            "title": .string(name), "content": .string(content), "namespace": corner, "tags": [corner], "tier": "long",
         ]
         await create("store", name, body, .post("/api/v1/memories", body), in: "corners", &worker)
     }
@@ -158,7 +164,7 @@ public struct MemoryWorkload: Workload {
 
     private static func get(_ memory: JSONValue, _ worker: inout Worker) async {
         await worker.read("get", key: memory["name"]?.stringValue, memory["id"] ?? .null, target(memory)) {
-            MemoryFields.shown(in: $0).adding("links", LinkChanges.shown(in: $0))
+            MemoryFields.shown(in: $0).adding("links", LinkChanges.shown(in: $0) ?? [])
         }
     }
 
@@ -187,7 +193,13 @@ public struct MemoryWorkload: Workload {
         let isRecall = worker.rng.chance(1, of: 2)
         let query = (isRecall ? "recall?touch=false&context=" : "search?q=") + (input["query"]?.stringValue ?? "")
         await worker.read(isRecall ? "recall" : "search", input, "/api/v1/\(query)&\(filter)&limit=\(limit)") {
-            .array((($0["memories"] ?? $0["results"])?.arrayValue ?? []).compactMap { $0["id"] })
+            let hits = (($0["memories"] ?? $0["results"])?.arrayValue ?? []).map { hit -> JSONValue in
+                let fields: JSONValue = [
+                    "id": hit["id"] ?? .null, "title": hit["title"] ?? .null, "content": hit["content"] ?? .null,
+                ]
+                return fields.adding("is_corrected", isRecall ? .bool(hit["superseded_by"]?.isNull == false) : nil)
+            }
+            return .array(hits)
         }
     }
 

@@ -1,7 +1,7 @@
 import Client
 import JSON
 
-/// Sets and clears the policies of a few namespaces at a time, and tries to write under them.
+/// Sets and clears the policies of a few namespaces at a time, and tries to store, promote and delete under them.
 enum PolicyChanges {
     private static let levels: [JSONValue] = ["any", "approve", "owner"]
     private static let kind = "policies"
@@ -30,6 +30,7 @@ enum PolicyChanges {
 
     static func finish(_ worker: inout Worker) async {
         for namespace in worker.bed.remembered(kind).compactMap(\.stringValue) { await get(namespace, &worker) }
+        await worker.listProposals("list-held", below: root(worker.bed))
         await worker.listMemories("list-tried", below: root(worker.bed))
     }
 
@@ -51,11 +52,27 @@ enum PolicyChanges {
         }
     }
 
+    /// Tries to store a memory, and then to promote or delete it as another agent.
     private static func write(_ number: Int, in namespace: String, _ worker: inout Worker) async {
-        let body = MemoryFields.stored(number, title: "entry \(number)", "attempt \(number)", in: namespace)
-        let request = worker.bed.access.request(.post("/api/v1/memories", body), by: "writer")
-        await worker.change("try-policy", key: namespace, body, request) { response in
+        let access = worker.bed.access
+        let isStored = worker.rng.chance(1, of: 2)
+        let body =
+            isStored
+            ? MemoryFields.stored(number, title: "entry \(number)", "attempt \(number)", in: namespace)
+            : MemoryFields.remembered(number, "attempt \(number)", in: namespace)
+        let store = access.request(.post(isStored ? "/api/v1/memories" : "/api/v2/remember", body), by: "writer")
+        let promised = MemoryFields.promised(by: body, author: access.agent ?? "writer")
+        let response = await worker.change("try-policy", key: namespace, promised, store) { response in
             response["id"].map { ["id": $0] } ?? ["pending": response["pending_id"] ?? .null]
+        }
+        guard let id = response?["id"]?.stringValue else { return }
+        let level = worker.rng.pick(["promote", "delete"])
+        let target = "/api/v1/memories/\(id)"
+        let request =
+            level == "delete" ? ClientRequest(method: "DELETE", target: target) : .post(target + "/promote", [:])
+        let input: JSONValue = ["id": .string(id), "level": .string(level), "is_author": .bool(access.agent != nil)]
+        await worker.change("try-policy", key: namespace, input, access.request(request, by: "other")) { response in
+            response["pending_id"].map { ["pending": $0] } ?? ["id": .string(id)]
         }
     }
 }

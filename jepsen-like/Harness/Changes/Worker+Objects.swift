@@ -12,7 +12,7 @@ extension Worker {
     /// - Returns: The response body, or nil unless the write was acknowledged.
     @discardableResult
     mutating func change(
-        _ function: String, key: String?, _ input: JSONValue, _ request: ClientRequest,
+        _ function: String, key: String?, _ input: JSONValue, _ request: ClientRequest, retriesRefusals: Bool = false,
         summarize: (JSONValue) -> JSONValue = { _ in .null }
     ) async -> JSONValue? {
         var request = request
@@ -20,7 +20,7 @@ extension Worker {
         let nodeIndex = nextNode()
         let sender = self
         let result = await perform(function, key: key, input, at: nodeIndex, summarize: summarize) { _ in
-            await sender.sendUntilKnown(request, from: nodeIndex).withVersion
+            await sender.sendUntilKnown(request, from: nodeIndex, retriesRefusals: retriesRefusals).withVersion
         }
         guard case .ok(let body, _, _) = result else { return nil }
         bed.sentWrites.withLock { $0 = $0.suffix(Self.repeatableCount - 1) + [(request, Self.outcome(in: body))] }
@@ -48,9 +48,12 @@ extension Worker {
         _ action: (NodeConnection) async -> OperationResult
     ) async -> JSONValue? {
         let deadline = ContinuousClock.now + Self.finalReadPatience
+        var isFirstFailure = true
         while !hasGivenUp {
             if case .ok(let value, _, _) = await perform(function, key: key, input, action) { return value }
             guard isFinishing else { break }
+            if isFirstFailure { bed.log("waiting up to \(Self.finalReadPatience) for \(bed.database.name(of: home))") }
+            isFirstFailure = false
             hasGivenUp = await !pause(.milliseconds(250)) || ContinuousClock.now > deadline
         }
         return nil
@@ -63,6 +66,16 @@ extension Worker {
     ) async -> JSONValue? {
         await read(function, key: key, input) {
             await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0).withVersion.map(summarize)
+        }
+    }
+
+    /// Lists the requests to store a memory in a subtree, by id.
+    mutating func listProposals(_ function: String, below namespace: String) async {
+        await read(function) { connection in
+            await MnemeDatabase.listProposals(below: namespace, on: connection).map { rows in
+                let stores = (rows.arrayValue ?? []).filter { $0["action_type"] == "store" }
+                return .object(JSONObject(stores.map { ($0["id"]?.stringValue ?? "", MemoryFields.shownProposal($0)) }))
+            }
         }
     }
 

@@ -37,7 +37,7 @@ public struct ExternalRun: Sendable {
         let recorder = try Recorder(path: options.directory + "/history.jsonl", header: header)
         let bed = TestBed(
             database: cluster, recorder: recorder, seed: options.seed, directory: options.directory,
-            access: proxy?.access ?? cluster.access)
+            access: proxy?.access ?? cluster.access, log: log)
         // An unstructured task is not cancelled with this one.
         let running = Task { [proxy] in
             await attempt { () async throws(HarnessError) in try await run(bed, cluster, proxy) }
@@ -46,6 +46,7 @@ public struct ExternalRun: Sendable {
             await running.value
         } onCancel: {
             bed.stopClients()
+            log("ending the load; after a second Ctrl-C, clean up with: \(eraseCommand(namespace))")
         }.get()
     }
 
@@ -82,9 +83,16 @@ public struct ExternalRun: Sendable {
         if result.verdict == .valid, !options.keepsData, await NamespaceRemoval(access: cluster.access).run() {
             log("removed \(namespace)")
         } else {
-            log("\(namespace) remains in the cluster; to remove it, run: mneme erase --namespace \(namespace)")
+            log("\(namespace) remains in the cluster; to remove it, run: \(eraseCommand(namespace))")
         }
         return result
+    }
+
+    private func eraseCommand(_ namespace: String) -> String {
+        var words = ["mneme", "erase", "--namespace", namespace]
+        words += ["--endpoints", options.endpoints.map(\.url).joined(separator: ",")]
+        if case .directory(let path) = options.endpoints.first?.trust { words += ["--certs", path] }
+        return words.map(RunOptions.shellWord).joined(separator: " ")
     }
 
     /// Lists what the run cannot check from outside.

@@ -5,6 +5,9 @@ import JSON
 ///
 /// The harness does not know what the user did. These are the effects that it can see.
 struct OutageMonitor: Sendable {
+    /// A node that cannot confirm its readiness says so after 0.8 s.
+    private static let probeLimit = Duration.milliseconds(1_500)
+
     let bed: TestBed
     let cluster: ExternalCluster
 
@@ -20,19 +23,26 @@ struct OutageMonitor: Sendable {
         var current: String?
         while !bed.isOver, await pause(.milliseconds(250)) {
             let began = bed.recorder.nanoseconds
-            var kind: String?
-            var evidence = ""
-            switch await MnemeDatabase.exchange(ClientRequest(method: "GET", target: "/readyz"), on: connection) {
-            case .lost(let error): (kind, evidence) = ("no-response", error.description)
-            case .response(let response) where response.status != 200:
-                (kind, evidence) = ("not-ready", "status \(response.status)")
-            case .response: break
-            }
+            let failure = await probe(connection)
+            let kind = failure?.kind
             guard kind != current else { continue }
             let nodes = [cluster.name(of: nodeIndex)]
             if let current { bed.recorder.endFault(current, nodes: nodes, evidence: nil) }
-            if let kind { bed.recorder.startFault(kind, nodes: nodes, began: began, evidence: .string(evidence)) }
+            if let failure {
+                bed.recorder.startFault(failure.kind, nodes: nodes, began: began, evidence: .string(failure.evidence))
+            }
             current = kind
+        }
+    }
+
+    /// Returns nil if the node is ready.
+    private func probe(_ connection: NodeConnection) async -> (kind: String, evidence: String)? {
+        do throws(ExchangeError) {
+            let request = ClientRequest(method: "GET", target: "/readyz")
+            let status = try await connection.send(request, within: Self.probeLimit).status
+            return status == 200 ? nil : ("not-ready", "status \(status)")
+        } catch {
+            return ("no-response", error.description)
         }
     }
 }

@@ -92,6 +92,6 @@ extension FleetWorkload {
     private static func send(
         _ function: String, key: String? = nil, _ input: JSONValue, _ request: ClientRequest, _ worker: inout Worker
     ) async -> JSONValue? {
-        await worker.change(function, key: key, input, request) { _ in input }
+        await worker.change(function, key: key, input, request, retriesRefusals: true) { _ in input }
     }
 }

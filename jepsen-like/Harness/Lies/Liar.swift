@@ -47,6 +47,10 @@ actor Liar {
         case .altered where isChosen:
             toldCount += 1
             return await send(change.altered, node)
+        case .refused where isChosen:
+            guard let response = await send(request, node), response.status < 300 else { return nil }
+            toldCount += 1
+            return Self.response(["error": "no leader"], status: 503)
         case .delayed where isChosen:
             Task { if await pause(.seconds(1)) { await send(request) } }
             return acknowledge(change)
@@ -157,7 +161,7 @@ actor Liar {
         await access.connection(to: Int.random(in: access.endpoints.indices)).json(request)
     }
 
-    private static func response(_ body: JSONValue) -> HTTPResponse {
-        HTTPResponse(status: 200, head: ByteBuffer(), body: ByteBuffer(bytes: body.encoded()))
+    private static func response(_ body: JSONValue, status: Int = 200) -> HTTPResponse {
+        HTTPResponse(status: status, head: ByteBuffer(), body: ByteBuffer(bytes: body.encoded()))
     }
 }

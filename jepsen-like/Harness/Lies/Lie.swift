@@ -8,6 +8,8 @@ public struct Lie: Hashable, Sendable {
         case dropped
         /// An addition is forwarded with other contents.
         case altered
+        /// An addition is forwarded, and then refused with a 503 that says that nothing was written.
+        case refused
         /// A removal or rejection is acknowledged at once, and forwarded a second later.
         case delayed
         /// An addition takes effect again after the next change of its object.

@@ -19,9 +19,11 @@ public struct CheckerSuite: Sendable {
             judgement.addViolation("the history contradicts itself: \(error)")
             return ([judgement], [], [])
         }
-        // These nemesis events are observations and markers, not faults.
-        let observations = ServiceHistory.functions.union(["status", "leader", "final"])
-        let (availability, recoveries) = AvailabilityChecker.check(events, ignoredKinds: observations)
+        // These nemesis events are observations, not faults.
+        let observations = ServiceHistory.functions.union(["status", "leader"])
+        // A final read waits for its own node, so it says nothing about the cluster's availability.
+        let load = events.prefix { $0.process != Event.nemesis || $0.function != "final" }
+        let (availability, recoveries) = AvailabilityChecker.check(Array(load), ignoredKinds: observations)
         let service = ServiceHistory(events).map { [ProgressChecker.check($0), HealthChecker.check($0)] } ?? []
         var limits = LinearizabilityLimits()
         if sabotage == .tiredSearch { limits.stepsMax = 10 }

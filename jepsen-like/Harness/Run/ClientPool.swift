@@ -13,11 +13,11 @@ struct ClientPool: Sendable {
         let meanMilliseconds = 1_000 * workload.operationsPerStep * Double(options.clients) / Double(options.rate)
         return await runConcurrently((0..<options.clients).map(worker)) { worker in
             while !bed.isStoppingClients {
-                let begun = ContinuousClock.now
+                let next = ContinuousClock.now + worker.rng.exponentialDelay(meanMilliseconds: meanMilliseconds)
                 await workload.step(&worker)
-                let spent = ContinuousClock.now - begun
-                let wait = worker.rng.exponentialDelay(meanMilliseconds: meanMilliseconds) - spent
-                if wait > .zero, await !pause(wait) { return }
+                while ContinuousClock.now < next, !bed.isStoppingClients {
+                    guard await pause(min(next - .now, .milliseconds(500))) else { return }
+                }
             }
         }
     }

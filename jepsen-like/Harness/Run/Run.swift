@@ -113,7 +113,8 @@ public struct Run: Sendable {
         if let lie = options.lie { proxy = try await LyingProxy(lie, before: ClientAccess(to: database)) }
         let bed = TestBed(
             database: database, recorder: recorder, seed: options.seed, directory: options.directory + "/data",
-            access: proxy?.access, sabotage: options.sabotage, isClientBroken: options.clientMutant, mesh: mesh)
+            access: proxy?.access, sabotage: options.sabotage, isClientBroken: options.clientMutant, mesh: mesh,
+            log: log)
         let disks = try SmallDisks(options, bed)
         try await begin(workload, bed, disks)
 

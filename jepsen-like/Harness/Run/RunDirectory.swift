@@ -25,6 +25,9 @@ public enum RunDirectory {
         }
     }
 
+    /// Frees the name of a run that could not start. A directory that has any file stays.
+    public static func releaseIfEmpty(_ path: String) { _ = rmdir(path) }
+
     /// Treats a run that detected a deliberate bug as one that passed, and removes its nodes' data.
     public static func markAsExpected(_ options: RunOptions) throws(HarnessError) {
         if !options.keepsData { try remove(options.directory + "/data") }

@@ -117,7 +117,7 @@ public struct RunOptions: Sendable {
         return ([program, command] + pathArguments.map(Self.shellWord)).joined(separator: " ")
     }
 
-    private static func shellWord(_ word: String) -> String {
+    static func shellWord(_ word: String) -> String {
         word.wholeMatch(of: /[\w,.:\/=+-]+/) != nil ? word : "'" + word.replacing("'", with: "'\\''") + "'"
     }
 

@@ -16,6 +16,8 @@ public final class TestBed: Sendable {
     public let isClientBroken: Bool
     /// The stores that federate with the cluster, if the workload has any.
     public let mesh: StoreMesh?
+    /// Receives short progress messages.
+    let log: @Sendable (String) -> Void
     private let over = Atomic<Bool>(false)
     private let stopping = Atomic<Bool>(false)
     private let numbers = Atomic<Int>(1)
@@ -23,8 +25,10 @@ public final class TestBed: Sendable {
     /// - Parameter access: By default, the clients connect to the nodes themselves without a key.
     init(
         database: any Database, recorder: Recorder, seed: UInt64, directory: String, access: ClientAccess? = nil,
-        sabotage: Sabotage? = nil, isClientBroken: Bool = false, mesh: StoreMesh? = nil
+        sabotage: Sabotage? = nil, isClientBroken: Bool = false, mesh: StoreMesh? = nil,
+        log: @escaping @Sendable (String) -> Void = { _ in }
     ) {
+        self.log = log
         self.mesh = mesh
         self.isClientBroken = isClientBroken
         self.sabotage = sabotage

@@ -12,8 +12,12 @@ extension Worker {
     /// compares only part of a key would confuse two clients. The namespace keeps the keys of two runs apart.
     func freshKey() -> String { "\(bed.access.namespace)-client\(number)-\(bed.nextCount(of: "keys of \(number)"))" }
 
+    /// - Parameter retriesRefusals: Whether to retry after a 503 that says that nothing was written. A retry hides a node
+    ///   that says so wrongly.
     /// - Returns: The first definite result, or the last unknown one.
-    func sendUntilKnown(_ request: ClientRequest, from nodeIndex: Int) async -> OperationResult {
+    func sendUntilKnown(
+        _ request: ClientRequest, from nodeIndex: Int, retriesRefusals: Bool = true
+    ) async -> OperationResult {
         var request = request
         if request.idempotencyKey == nil { request.idempotencyKey = freshKey() }
         var mayHaveHappened: String?
@@ -33,9 +37,8 @@ extension Worker {
             case .failed(let reason):
                 // A failure applies only to this attempt. An earlier attempt with an unknown outcome may still take
                 // effect.
-                guard mayHaveHappened != nil || reason.hasPrefix("503") || reason.hasPrefix("cannot") else {
-                    return result
-                }
+                let isTransient = reason.hasPrefix("cannot") || retriesRefusals && reason.hasPrefix("503")
+                guard mayHaveHappened != nil || isTransient else { return result }
                 if mayHaveHappened == nil, attempt == Worker.attemptsMax - 1 { return result }
             }
             if bed.isOver { break }

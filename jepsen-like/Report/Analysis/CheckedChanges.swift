@@ -39,7 +39,7 @@ public struct CheckedChanges: Sendable {
     /// Such as `12 during kill, 40 during partition`.
     var underFaults: String {
         let parts = countsByFault.sorted { $0.key < $1.key }.map { "\(Format.count($0.value)) during \($0.key)" }
-        return parts.isEmpty ? "no faults" : parts.joined(separator: ", ")
+        return parts.isEmpty ? "no fault was recorded" : parts.joined(separator: ", ")
     }
 
     /// The line that a terminal shows.

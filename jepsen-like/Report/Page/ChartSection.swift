@@ -15,7 +15,7 @@ struct ChartSection {
             through it with the arrow keys; a click, or the Enter key, shows that moment in the
             <a href="#timeline">timeline</a>.</p>
             \(legend)
-            \(run.faults.isEmpty ? "" : chart("fault-chart", "Faults", "Injected faults and their duration."))
+            \(run.faults.isEmpty ? "" : chart("fault-chart", "Faults", "The faults and their duration."))
             \(chart("latency-chart", "How long operations took", latencyHint))
             \(chart("rate-chart", "How many operations began each second", "By operation and outcome."))
             \(roles)

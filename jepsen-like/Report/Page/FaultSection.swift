@@ -11,7 +11,7 @@ struct FaultSection {
         """
         <section id="faults">
         <h2>Faults</h2>
-        \(run.faults.isEmpty ? "<p>There were no faults.</p>" : table)
+        \(run.faults.isEmpty ? "<p>No fault was recorded.</p>" : table)
         \(skippedTable)
         </section>
         """

@@ -81,7 +81,7 @@ struct FindingList: Sendable {
         }
         let faults = run.faults.filter { $0.overlaps(first...last) }
         let place = periods.count == 1 ? "during this operation" : "between these operations"
-        guard !faults.isEmpty else { return "No fault was active \(place)." }
+        guard !faults.isEmpty else { return "No fault was recorded \(place)." }
         let clauses = faults.prefix(faultsMax).map { fault in
             let details = [fault.kind] + fault.nodes + ["at " + Format.moment(nanoseconds: fault.beganNanoseconds)]
             return "\(FaultDescription.clause(fault.kind)) (\(details.joined(separator: ", ")))"

@@ -30,7 +30,7 @@ struct RunSummary {
         let clauses = run.faultKinds.map { kind in
             FaultDescription.clause(kind, count: run.faults.count { $0.kind == kind })
         }
-        guard let last = clauses.last else { return "without any fault" }
+        guard let last = clauses.last else { return "and no fault was recorded" }
         return "while " + (clauses.count == 1 ? last : clauses.dropLast().joined(separator: ", ") + " and " + last)
     }
 
@@ -51,7 +51,7 @@ struct RunSummary {
                 could not be fully checked.
                 """
         }
-        if judgements.overallValidity != .valid { return "No violation was found, but a check of the harness failed." }
+        if judgements.overallValidity != .valid { return "No violation was found, but the run is inconclusive." }
         return guarantees.count == 1 ? "The only guarantee held." : "All \(guarantees.count) guarantees held."
     }
 }

@@ -25,13 +25,13 @@ struct CampaignRunner {
         var rows: [Campaign.Row] = []
         console.line("\(cells.count) runs of \(seconds) s with faults; seeds from \(first)")
         console.line(
-            "\("WORKLOAD".padded(12)) NODES \("FAULTS".padded(10)) \("CALLS".padded(7)) \("HAPPENED".padded(46)) VERDICT"
+            "\("WORKLOAD".padded(12)) \("FAULTS".padded(10)) \("CALLS".padded(7)) \("HAPPENED".padded(46)) VERDICT"
         )
         for (number, cell) in cells.enumerated() {
             let seed = first + UInt64(number)
             let row = try await run(cell, seed)
             rows.append(row)
-            console.line(line(row))
+            console.line(Self.line(row))
             for text in Self.findings(row) { console.line("    \(text)") }
         }
         try Campaign.writeIndex(rows, to: common.load.results, title: title)
@@ -83,11 +83,11 @@ struct CampaignRunner {
         return row
     }
 
-    private func line(_ row: Campaign.Row) -> String {
-        let faults = (row.result?.faults ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.proven)" }
+    private static func line(_ row: Campaign.Row) -> String {
+        var faults = (row.result?.faults ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.proven)" }
+        if let nodes = row.cell.nodes { faults.append("on \(nodes) nodes") }
         return
-            "\(row.cell.workload.padded(12)) \("\(row.cell.nodes ?? common.nodes)".padded(5)) "
-            + "\(row.cell.mix.name.padded(10)) \("\(row.result?.calls ?? 0)".padded(7)) "
+            "\(row.cell.workload.padded(12)) \(row.cell.mix.name.padded(10)) \("\(row.result?.calls ?? 0)".padded(7)) "
             + "\(faults.joined(separator: ", ").padded(46)) \(row.verdict.rawValue)"
     }
 

@@ -43,10 +43,13 @@ struct ExternalCommand: AsyncParsableCommand {
         options.lie = try Selection.lie(sabotage)
         if let certs { options.pathArguments += ["--certs", certs] }
         let key = ClientOptions.environmentKey?.trimmingCharacters(in: .whitespacesAndNewlines)
-        let console = Console()
-        let run = ExternalRun(try load.claimingDirectory(options, "external-\(seed)"), key: key == "" ? nil : key) {
-            console.step($0)
+        if key == nil, ProcessInfo.processInfo.environment[ClientOptions.keyFileVariable]?.isEmpty == false {
+            throw ValidationError("the file that \(ClientOptions.keyFileVariable) names cannot be read, or is empty")
         }
+        options = try load.claimingDirectory(options, "external-\(seed)")
+        defer { RunDirectory.releaseIfEmpty(options.directory) }
+        let console = Console()
+        let run = ExternalRun(options, key: key == "" ? nil : key) { console.step($0) }
         let (outcome, _) = await SignalTrap.run { () async -> Result<RunResult, HarnessError> in
             do throws(HarnessError) { return .success(try await run.run()) } catch { return .failure(error) }
         }

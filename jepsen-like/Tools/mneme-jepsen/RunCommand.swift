@@ -35,6 +35,9 @@ struct RunCommand: AsyncParsableCommand {
         guard let system = RunOptions.System(rawValue: database) else {
             throw ValidationError("--database must be mneme or etcd (got '\(database)')")
         }
+        let bug = sabotage.flatMap(Sabotage.init)
+        let lie = bug == nil ? try Selection.lie(sabotage) : nil
+        let affectedNodes = try mutantNodes.map(Self.nodeIndices)
         var options = try common.runOptions(
             workload: workload, faults: kinds, seed: seed, name: "\(database)-\(workload)-\(seed)")
         options.seconds = seconds
@@ -42,10 +45,10 @@ struct RunCommand: AsyncParsableCommand {
         options.database = system
         options.readsAreSerializable = serializableReads
         options.mutant = mutant
-        options.mutantNodes = try mutantNodes.map(Self.nodeIndices)
+        options.mutantNodes = affectedNodes
         options.clientMutant = clientMutant
-        options.sabotage = sabotage.flatMap(Sabotage.init)
-        if options.sabotage == nil { options.lie = try Selection.lie(sabotage) }
+        options.sabotage = bug
+        options.lie = lie
         let console = Console()
         try Runner.conclude(try await Runner.run(options, console: console), console: console)
     }

@@ -24,6 +24,7 @@ enum Runner {
         switch outcome {
         case .success(let result): return result
         case .failure(let error):
+            RunDirectory.releaseIfEmpty(options.directory)
             Console.error(block: "Error: \(error)\n  repeat it with: \(options.commandLine)")
             throw ExitCode.harnessFailed
         }

@@ -12,8 +12,8 @@ struct SabotageCommand: AsyncParsableCommand {
         abstract: "Break the harness or a promise on purpose, one at a time, and check that no such run passes.",
         discussion: """
             The bugs in the harness are H1 to H12. A lie is named KIND-ACTION, and is told by a proxy in front of the \
-            nodes. KIND is memories, links, policies or approvals. ACTION is dropped, altered, delayed or repeated for \
-            every change, the same with -rarely for one in eight, or lost or revived for a single object.
+            nodes. KIND is memories, links, policies or approvals. ACTION is dropped, altered, refused, delayed or \
+            repeated for every change, the same with -rarely for one in eight, or lost or revived for a single object.
             """)
 
     @OptionGroup var common: CommonOptions

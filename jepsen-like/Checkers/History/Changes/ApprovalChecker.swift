@@ -18,6 +18,15 @@ public enum ApprovalChecker {
     /// Checks the calls, given in invocation order.
     public static func check(_ calls: [Call], limits: LinearizabilityLimits = LinearizabilityLimits()) -> CheckResult {
         var result = CheckResult(ChangeKind.approvals.rawValue)
+        histories(calls, &result).check(.approvals, calls, limits: limits, &result)
+        let executedCount = calls.count { $0.function == "approve" && $0.output["status"] == "executed" }
+        result.requireAny(executedCount, "approval that executed a proposal")
+        result.requireAny(calls.count { $0.function == "final" && $0.outcome == .ok }, "final read of the proposals")
+        result.addStatistic("executed", executedCount)
+        return result
+    }
+
+    static func histories(_ calls: [Call], _ result: inout CheckResult) -> ObjectHistories<ApprovalModel> {
         var origins = Origins("proposal", calls.filter { $0.function == "propose" }, idField: "pending", &result)
         let finals = calls.filter { $0.function == "final" && $0.outcome == .ok }
         for list in finals {
@@ -41,12 +50,7 @@ public enum ApprovalChecker {
             histories.add(operation, by: call, to: name)
         }
         addEffects(calls, origins, &histories, &result)
-        histories.check(.approvals, calls, limits: limits, &result)
-        let executedCount = calls.count { $0.function == "approve" && $0.output["status"] == "executed" }
-        result.requireAny(executedCount, "approval that executed a proposal")
-        result.requireAny(finals.count, "final read of the proposals")
-        result.addStatistic("executed", executedCount)
-        return result
+        return histories
     }
 
     private static func operation(_ call: Call) -> ApprovalModel.Operation? {
@@ -146,13 +150,13 @@ struct ApprovalModel: ObjectModel {
                 "stored a memory that \($0)"
             }
         case .countVersions(let count):
-            // A cluster that keeps no history may list none.
-            return count > 1 ? "was executed \(count) times" : nil
+            return count == 1 ? nil : "was executed \(count) times, according to the history of its memory"
         }
     }
 
     private func approve(by agent: String, _ shown: JSONValue?, _ state: inout State) -> String? {
         guard state.status == .pending else { return "took an approval, although it is \(state.status)" }
+        guard state.request["author"] != .string(agent) else { return "was approved by its own requester" }
         state.voters.insert(agent)
         if state.voters.count >= state.quorum {
             state.status = .executed
@@ -165,7 +169,8 @@ struct ApprovalModel: ObjectModel {
 
     private func contradiction(effectCount count: Int, _ state: State) -> String? {
         guard count != (state.status == .executed ? 1 : 0) else { return nil }
-        return "is \(state.status), but \(count == 0 ? "its memory is missing" : "has stored \(count) memories")"
+        if count == 0 { return "is executed, but its memory is missing" }
+        return "is \(state.status), but has stored \(count == 1 ? "its memory" : "\(count) memories")"
     }
 
     private func contradiction(_ row: JSONValue, _ state: State) -> String? {

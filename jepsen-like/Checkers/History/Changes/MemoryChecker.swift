@@ -10,6 +10,7 @@ import JSON
 /// | `delete` | The id | |
 /// | `get` | The id | The fields and `links`, only the content, or null |
 /// | `list` | `namespace`, and whether to include its `subtree` | The memories, each with its `id` |
+/// | `search`, `recall` | | Some fields of each hit, with its `id` and whether it `is_corrected` |
 ///
 /// A field that the node chooses, such as a derived title, must keep the value that it was first seen with. A memory
 /// that is corrected is never deleted, and neither is its correction.
@@ -47,9 +48,18 @@ public enum MemoryChecker {
             else { continue }
             histories.add(operation, by: call, to: name)
         }
+        for search in calls where ["search", "recall"].contains(search.function) {
+            for hit in search.output.arrayValue ?? [] {
+                guard let name = names[hit["id"]?.stringValue ?? ""] else { continue }
+                histories.add(.read(hit.fields(except: "id", "is_corrected")), by: search, to: name)
+                guard let isCorrected = hit["is_corrected"]?.boolValue else { continue }
+                histories.add(.readCorrected(isCorrected), by: search, to: name)
+            }
+        }
         for list in lists {
             let rows = (list.output.arrayValue ?? []).map { ($0["id"]?.stringValue ?? "", $0.fields(except: "id")) }
             let found = Dictionary(rows) { first, _ in first }
+            if found.count < rows.count { result.addViolation("a list has one memory twice", by: [list]) }
             for id in Set(found.keys).union(covered(by: list, idsByNamespace)) {
                 if let name = names[id] { histories.add(.read(found[id]), by: list, to: name) }
             }
@@ -69,7 +79,7 @@ public enum MemoryChecker {
         // A write looks for the memory at its own position in the log, so its 404 is as binding as a read.
         case ("update", .fail), ("delete", .fail), ("correct", .fail):
             if call.status == 404 { return .read(nil) }
-            return call.function == "correct" && call.error == "mismatch" ? .refusedCorrection : nil
+            return call.function == "correct" && call.error == "mismatch" ? .readCorrected(true) : nil
         case ("update", _): return .update(call.input.fields(except: "id", "word"), shown: shown(call))
         case ("delete", _): return .delete
         case ("correct", _): return .correct
@@ -100,8 +110,8 @@ struct MemoryModel: ObjectModel {
         case update(JSONObject, shown: JSONObject)
         case delete
         case correct
-        /// A correction was refused because there is one already.
-        case refusedCorrection
+        /// Whether a recall or a refused correction showed that the memory has a correction.
+        case readCorrected(Bool)
         /// Nil means that the memory was not found.
         case read(JSONObject?)
     }
@@ -120,6 +130,9 @@ struct MemoryModel: ObjectModel {
         case .read(let shown?):
             return state.fields?.compare(with: shown)
         case .update(let changes, let shown):
+            if let old = state.fields?["version"]?.integerValue, let new = shown["version"]?.integerValue, new <= old {
+                return "got the version \(new) after the version \(old)"
+            }
             for field in changes.members { state.fields?[field.key] = field.value }
             state.fields?["version"] = nil
             return state.fields?.compare(with: shown)
@@ -129,8 +142,9 @@ struct MemoryModel: ObjectModel {
         case .correct:
             defer { state.isCorrected = true }
             return state.isCorrected ? "was corrected twice" : nil
-        case .refusedCorrection:
-            return state.isCorrected ? nil : "is reported as corrected, although nobody corrected it"
+        case .readCorrected(let isCorrected):
+            guard isCorrected != state.isCorrected else { return nil }
+            return isCorrected ? "is shown as corrected, although nobody corrected it" : "has lost its correction"
         }
     }
 }

@@ -29,7 +29,8 @@ struct Origins {
     }
 
     func name(of creation: Call) -> String {
-        "\(noun) \((creation.key.map(JSONValue.string) ?? creation.input["title"] ?? .null).words)"
+        let name = creation.key.map(JSONValue.string) ?? creation.input["title"] ?? creation.input["content"]
+        return "\(noun) \((name ?? .null).words)"
     }
 
     /// Finds the origin of an object that a list returned, or reports that it must not exist.

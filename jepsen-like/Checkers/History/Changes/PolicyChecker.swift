@@ -8,6 +8,8 @@ import JSON
 /// | `clear-policy` | | `cleared`: whether there was one |
 /// | `get-policy` | | The policy, or null |
 /// | `try-policy` | A memory, from an agent that does not own the policy | Its `id`, or the id of its `pending` request |
+/// | `try-policy` | The `id` of such a memory, the `level` `promote` or `delete`, and `is_author` | The same |
+/// | `list-held` | | As for `final` in `ApprovalChecker`: the stores that were held for approval |
 /// | `list-tried` | As for `list` in `MemoryChecker` | The memories that `try-policy` stored |
 ///
 /// The key of a call is its namespace.
@@ -22,13 +24,18 @@ public enum PolicyChecker {
         }
         histories.check(.policies, calls, limits: limits, &result)
         MemoryChecker.histories(calls.compactMap(memoryCall), &result).check(limits: limits, &result)
+        ApprovalChecker.histories(calls.compactMap(proposalCall), &result).check(limits: limits, &result)
         return result
     }
 
     private static func operation(_ call: Call) -> PolicyModel.Operation? {
-        switch (call.function, call.outcome) {
-        case ("try-policy", .fail): call.status == 403 ? .write(.denied) : nil
-        case ("try-policy", .ok): .write(call.output["id"] == nil ? .held : .stored)
+        let attempt = { (decision: PolicyModel.Decision) in
+            PolicyModel.Operation.attempt(
+                level: call.input["level"]?.stringValue ?? "write", isAuthor: call.input["is_author"] == true, decision)
+        }
+        return switch (call.function, call.outcome) {
+        case ("try-policy", .fail): call.status == 403 ? attempt(.denied) : nil
+        case ("try-policy", .ok): attempt(call.output["id"] == nil ? .held : .allowed)
         case ("get-policy", .ok): .read(call.output)
         case (_, .fail): nil
         case ("set-policy", _): .set(call.input)
@@ -40,12 +47,28 @@ public enum PolicyChecker {
     /// Converts a call for `MemoryChecker`, which then verifies that exactly the permitted writes took effect.
     private static func memoryCall(_ call: Call) -> Call? {
         var call = call
-        switch call.function {
-        case "list-tried": call.function = "list"
-        case "try-policy":
-            call.function = "store"
-            call.key = nil
-            if call.outcome == .ok, call.output["id"] == nil { call.outcome = .fail }
+        call.key = nil
+        if call.outcome == .ok, call.output["pending"] != nil { call.outcome = .fail }
+        switch (call.function, call.input["level"]) {
+        case ("list-tried", _): call.function = "list"
+        case ("try-policy", nil): call.function = "store"
+        case ("try-policy", "delete"): call.function = "delete"
+        case ("try-policy", _):
+            call.function = "update"
+            call.input = ["id": call.input["id"] ?? .null, "tier": "long", "expires_at": .null]
+        default: return nil
+        }
+        return call
+    }
+
+    /// Converts a call for `ApprovalChecker`, which then verifies that exactly the held stores are waiting.
+    private static func proposalCall(_ call: Call) -> Call? {
+        var call = call
+        call.key = nil
+        if call.outcome == .ok, call.output["id"] != nil { call.outcome = .fail }
+        switch (call.function, call.input["level"]) {
+        case ("list-held", _): call.function = "final"
+        case ("try-policy", nil): call.function = "propose"
         default: return nil
         }
         return call
@@ -56,7 +79,7 @@ public enum PolicyChecker {
 struct PolicyModel: ObjectModel {
     /// What happens to a write.
     enum Decision: String {
-        case stored, denied
+        case allowed, denied
         case held = "held for approval"
     }
     enum Operation: Hashable {
@@ -64,7 +87,8 @@ struct PolicyModel: ObjectModel {
         /// `existed` is nil without a response.
         case clear(existed: Bool?)
         case read(JSONValue)
-        case write(Decision)
+        /// `level` is the field of the policy that decides.
+        case attempt(level: String, isAuthor: Bool, Decision)
     }
 
     var initialState: JSONValue { .null }
@@ -82,11 +106,11 @@ struct PolicyModel: ObjectModel {
         case .read(let policy):
             if policy == state { return nil }
             return policy.isNull ? missing : state.isNull ? unexpected : "is \(policy.words) instead of \(state.words)"
-        case .write(let decision):
-            let level = state["write"]
-            let required: Decision = level == "approve" ? .held : level == "owner" ? .denied : .stored
+        case .attempt(let level, let isAuthor, let decision):
+            let required: Decision =
+                state[level] == "approve" ? .held : state[level] == "owner" && !isAuthor ? .denied : .allowed
             guard decision != required else { return nil }
-            return "was not enforced: a write was \(decision.rawValue) instead of \(required.rawValue)"
+            return "was not enforced: a \(level) was \(decision.rawValue) instead of \(required.rawValue)"
         }
     }
 }

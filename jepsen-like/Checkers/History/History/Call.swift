@@ -122,6 +122,8 @@ extension Call: CustomStringConvertible {
         if let node { text += " via \(node)" }
         text += " [\(Call.milliseconds(invokedNanoseconds))"
         switch outcome {
+        case .ok where output.isNull && !StatisticsChecker.readFunctions.contains(function):
+            text += ", \(Call.milliseconds(endedNanoseconds ?? 0)) ms] ok"
         case .ok: text += ", \(Call.milliseconds(endedNanoseconds ?? 0)) ms] = \(Call.shortened(output))"
         case .fail: text += ", \(Call.milliseconds(endedNanoseconds ?? 0)) ms] failed"
         case .unknown: text += " ms, unknown)"

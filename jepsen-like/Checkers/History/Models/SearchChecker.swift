@@ -7,9 +7,9 @@ import JSON
 ///   memory and of no other. Each title is used once.
 /// - `update` with `{"id", "content", "word"?}` → `{"version"}`. Without `word`, the new content has no unique word.
 /// - `delete` with the id.
-/// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → `[id]`. `expects` lists memories that
-///   must be found although the query is not their word, such as the only memory that matches a filter. `only` means
-///   that no other memory matches the filter.
+/// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → ids, or objects with an `id`. `expects`
+///   lists memories that must be found although the query is not their word, such as the only memory that matches a
+///   filter. `only` means that no other memory matches the filter.
 ///
 /// Only `delete` removes a memory.
 ///
@@ -30,7 +30,7 @@ public enum SearchChecker {
                 continue
             }
             returned += found.count
-            let ids = Set(found)
+            let ids = Set(found.map(id))
             for id in ids {
                 checkReturned(id, search, memories, &result)
                 guard let change = memories.contradiction(id, search) else { continue }
@@ -61,6 +61,8 @@ public enum SearchChecker {
         return result
     }
 
+    private static func id(of hit: JSONValue) -> JSONValue { hit["id"] ?? hit }
+
     private static func checkReturned(
         _ id: JSONValue, _ search: Call, _ memories: MemoryChanges, _ result: inout CheckResult
     ) {
@@ -89,7 +91,7 @@ public enum SearchChecker {
             while begun < memories.unknownStores.count, memories.unknownStores[begun].invoked < search.completed {
                 begun += 1
             }
-            for id in search.output.arrayValue ?? [] where !memories.stored.contains(id) {
+            for id in (search.output.arrayValue ?? []).map(id) where !memories.stored.contains(id) {
                 guard unexpected.insert(id).inserted, unexpected.count > begun else { continue }
                 result.addViolation(
                     """

@@ -9,7 +9,8 @@ public enum StatisticsChecker {
     /// The read-only functions. Receiving a webhook counts as a read.
     public static let readFunctions: Set<String> = [
         "read", "get", "list", "look", "search", "recall", "final", "follow", "history", "progress", "scan",
-        "get-links", "get-policy", "get-approved", "list-tried", "list-approved", WebhookChecker.eventFunction,
+        "get-links", "get-policy", "get-approved", "list-tried", "list-held", "list-approved",
+        WebhookChecker.eventFunction,
     ]
 
     /// Checks the mix of operations and the timestamps of the calls, given in invocation order.
