@@ -114,11 +114,12 @@ void faults_stall(void) {
         is_waiting = waited < faults.sync_stall_milliseconds;
         end();
         if (!is_waiting) break;
+        // Counted at once, because the process may be killed before the stall ends.
+        if (waited == 0) shim_count(&shim_counters->stalls, 1);
         syscall(SYS_nanosleep, &step, NULL);
         waited = milliseconds_now() - began;
     }
     if (waited == 0) return;
-    shim_count(&shim_counters->stalls, 1);
     shim_count(&shim_counters->stalled_milliseconds, waited);
 }
 
