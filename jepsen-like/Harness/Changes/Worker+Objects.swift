@@ -36,7 +36,9 @@ extension Worker {
 
     /// Returns the fields of a write's response that a retry must repeat.
     private static func outcome(in body: JSONValue) -> JSONValue {
-        let names = ["id", "pending_id", "memory_id", "status", "created", "deleted", "cleared", "content"]
+        let names = [
+            "id", "pending_id", "memory_id", "status", "created", "linked", "set", "deleted", "cleared", "content",
+        ]
         return .object(JSONObject(names.compactMap { name in body[name].map { (name, $0) } }))
     }
 

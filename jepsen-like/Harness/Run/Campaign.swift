@@ -13,6 +13,8 @@ public struct Campaign: Sendable {
         public var mix: FaultMix
         /// The size of the cluster, or nil for that of the campaign.
         public var nodes: Int?
+        /// The operations per second, or nil for those of the campaign.
+        public var rate: Int?
         public init(workload: String, mix: FaultMix, nodes: Int? = nil) {
             self.nodes = nodes
             self.workload = workload

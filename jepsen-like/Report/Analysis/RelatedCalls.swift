@@ -9,7 +9,9 @@ enum RelatedCalls {
         around named: [Int], in calls: [Call], before: Int = 4, after: Int = 3, pendingMax: Int = 6
     ) -> [Int] {
         guard let last = named.last else { return [] }
-        let keys = Set(named.map { calls[$0].key })
+        var keys = Set(named.map { calls[$0].key })
+        // A call without a key, such as a list, has nothing in common with the other calls without one.
+        if keys.count > 1 { keys.remove(nil) }
         let related = calls.indices.filter { keys.contains(calls[$0].key) }
         var chosen = Set(named)
         for call in named {

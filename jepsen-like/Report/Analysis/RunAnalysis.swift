@@ -79,5 +79,8 @@ extension Call {
 
     /// The value returned, where JSON null means that nothing was found. Nil if the call did not succeed, or if it was
     /// a write that was only acknowledged.
-    var returnedValue: JSONValue? { outcome != .ok || (output.isNull && !input.isNull) ? nil : output }
+    var returnedValue: JSONValue? {
+        let isAcknowledgement = output.isNull && !input.isNull && !StatisticsChecker.readFunctions.contains(function)
+        return outcome != .ok || isAcknowledgement ? nil : output
+    }
 }

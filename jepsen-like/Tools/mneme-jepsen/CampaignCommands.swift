@@ -27,8 +27,12 @@ struct ChaosCommand: AsyncParsableCommand {
             ("register", "slow"), ("set", "hung"), ("counter", "overload"), ("changes", "defaults"),
         ]
         let small = mixes["outages"].map { [Campaign.Cell(workload: "changes", mix: $0, nodes: 3)] } ?? []
-        let cells =
+        var cells =
             small + pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
+        // Most operations of this workload are reads, and a fault can only lose writes.
+        for index in cells.indices where cells[index].workload == "changes" {
+            cells[index].rate = 2 * min(common.load.rate, 50_000)
+        }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(
             cells.map { Self.adaptedToNamespaces($0, common) })
     }

@@ -63,6 +63,7 @@ struct CampaignRunner {
             workload: cell.workload, faults: mix.faults, seed: seed,
             name: "\(cell.workload)-\(cell.mix.name)-\(seed)")
         options.seconds = seconds
+        options.rate = cell.rate ?? options.rate
         options.nodes = cell.nodes ?? common.nodes
         options.usesDefaultSettings = mix.usesDefaultSettings
         var row = Campaign.Row(
