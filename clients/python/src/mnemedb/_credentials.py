@@ -20,13 +20,13 @@ class Credentials:
         key = os.environ.get("MNEME_API_KEY", "").strip()
         return cls(key, None if key else os.environ.get("MNEME_API_KEY_FILE"))
 
-    def reload(self, refused: httpx.Request) -> bool:
+    def reload(self, refused: httpx.Headers) -> bool:
         """Reads the file again. Returns whether the key now differs from the one that was refused."""
         if self._file:
             # The file may be missing or empty while it is being replaced.
             with suppress(ValueError):
                 self.headers = _read(self._file)
-        return any(refused.headers[name] != value for name, value in self.headers.items())
+        return any(refused[name] != value for name, value in self.headers.items())
 
 
 def _headers(key: str) -> httpx.Headers:

@@ -1,4 +1,4 @@
-"""The only code that differs between the blocking and the asynchronous client.
+"""What differs between the blocking and the asynchronous client: connections, pools and waiting.
 
 Everything else is written once, as coroutines over `IO`. With `BlockingIO` they never suspend, so `finish` runs them
 without an event loop.
@@ -6,32 +6,27 @@ without an event loop.
 
 import asyncio
 import functools
-import math
 import os
 import ssl
 import time
-import weakref
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import AsyncGenerator, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
-import httpx
-
+from ._connection import Connection
 from ._endpoints import Endpoint
-from ._plain import KEEPALIVE_SECONDS, Deadline, PlainTransport
+from ._proxied import AsyncProxied, BlockingProxied
+from ._sockets import AsyncExchange, BlockingExchange
 
 A = TypeVar("A")
 Inner = TypeVar("Inner", covariant=True)
 P = ParamSpec("P")
 R = TypeVar("R")
 
-_SOCKET_PATH_BYTES_MAX = 103
 # The most idle connections to one node, and the most concurrent calls in one event loop.
 _CONNECTIONS_MAX = 64
-_WRITE_BYTES_MAX = 1 << 16
-_KEEPALIVE = httpx.Limits(keepalive_expiry=KEEPALIVE_SECONDS)
 
 
 def finish(coroutine: Coroutine[Any, Any, R]) -> R:
@@ -60,103 +55,6 @@ def blocking(method: Callable[Concatenate[A, P], Coroutine[Any, Any, R]]) -> Cal
         return finish(method(self._inner, *arguments, **options))
 
     return call
-
-
-class Connection(ABC):
-    """One connection, for one request at a time. Each has its own transport, because the time that httpx's pool takes
-    for a request grows with the square of its size."""
-
-    def __init__(self, endpoint: Endpoint, tls: ssl.SSLContext) -> None:
-        self.deadline = Deadline()
-        socket = endpoint.socket
-        if socket and len(os.fsencode(socket)) > _SOCKET_PATH_BYTES_MAX:
-            # A socket address is too short for this path, so it names the directory by a descriptor.
-            directory = os.open(os.path.dirname(socket), os.O_RDONLY)
-            weakref.finalize(self, os.close, directory)
-            socket = f"/proc/self/fd/{directory}/{os.path.basename(socket)}"
-        self._is_plain = endpoint.base_url.startswith("http:") and not endpoint.proxy
-        self._prepare(verify=tls, uds=socket, proxy=endpoint.proxy, limits=_KEEPALIVE)
-
-    @abstractmethod
-    def _prepare(self, **settings: Any) -> None: ...
-
-    @abstractmethod
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        """Sends a request, and returns the head of the response."""
-
-    @abstractmethod
-    async def receive(self) -> bytes:
-        """Returns the next part of the body, which is empty at its end."""
-
-    @abstractmethod
-    async def close(self) -> None: ...
-
-    async def receive_all(self) -> bytes:
-        parts = []
-        while part := await self.receive():
-            parts.append(part)
-        return b"".join(parts)
-
-
-def _limit_transfers(deadline: Deadline, event: str, details: dict[str, Any]) -> None:
-    """Applies a deadline to each stream that httpx opens. Its `trace` extension is the only access to them."""
-    if not event.endswith(("connect_tcp.complete", "start_tls.complete")):
-        return
-    stream = details["return_value"]
-    read, write = stream.read, stream.write
-
-    def write_parts(buffer: bytes, timeout: float = math.inf) -> None:
-        for start in range(0, len(buffer), _WRITE_BYTES_MAX):
-            write(buffer[start : start + _WRITE_BYTES_MAX], deadline.limit(timeout))
-
-    stream.read = lambda max_bytes, timeout=math.inf: read(max_bytes, deadline.limit(timeout))
-    stream.write = write_parts
-
-
-class _BlockingConnection(Connection):
-    def _prepare(self, **settings: Any) -> None:
-        self._transport = (
-            PlainTransport(settings["uds"], self.deadline) if self._is_plain else httpx.HTTPTransport(**settings)
-        )
-        weakref.finalize(self, self._transport.close).atexit = False
-
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        request.extensions["trace"] = functools.partial(_limit_transfers, self.deadline)
-        response = self._transport.handle_request(request)
-        self._body = response.iter_bytes()
-        return response
-
-    async def receive(self) -> bytes:
-        return next(self._body, b"")
-
-    async def close(self) -> None:
-        self._transport.close()
-
-
-class _AsyncConnection(Connection):
-    def _prepare(self, **settings: Any) -> None:
-        self._transport = httpx.AsyncHTTPTransport(**settings)
-
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        response = await self._in_time(self._transport.handle_async_request(request))
-        self._body = response.aiter_bytes()
-        return response
-
-    async def receive(self) -> bytes:
-        return await anext(self._body, b"")
-
-    async def close(self) -> None:
-        await self._transport.aclose()
-
-    async def receive_all(self) -> bytes:
-        return await self._in_time(super().receive_all())
-
-    async def _in_time(self, transfer: Coroutine[Any, Any, R]) -> R:
-        try:
-            # The margin lets httpx report a timeout of connecting, after which nothing can have been written.
-            return await asyncio.wait_for(transfer, self.deadline.at - time.monotonic() + 0.1)
-        except asyncio.TimeoutError:
-            raise httpx.TimeoutException("timed out") from None
 
 
 class Pool:
@@ -188,11 +86,12 @@ class Pool:
 class IO(ABC):
     """A way to connect and to wait."""
 
-    connect: Callable[[Endpoint, ssl.SSLContext], Connection]
-
     def __reduce__(self) -> tuple[Any, ...]:
         """A copy starts without connections."""
         return type(self), ()
+
+    @abstractmethod
+    def connect(self, endpoint: Endpoint, tls: ssl.SSLContext) -> Connection: ...
 
     @abstractmethod
     async def pool(self) -> Pool:
@@ -208,10 +107,11 @@ class IO(ABC):
 class BlockingIO(IO):
     """Blocks the calling thread. Each process has its own pool, so a forked child never uses its parent's sockets."""
 
-    connect = _BlockingConnection
-
     def __init__(self) -> None:
         self._process, self._pool = os.getpid(), Pool(nullcontext())
+
+    def connect(self, endpoint: Endpoint, tls: ssl.SSLContext) -> Connection:
+        return BlockingProxied(endpoint, tls) if endpoint.proxy else BlockingExchange(endpoint, tls)
 
     async def pool(self) -> Pool:
         if self._process != os.getpid():
@@ -229,10 +129,11 @@ class BlockingIO(IO):
 class AsyncIO(IO):
     """Uses the running event loop. Each loop has its own pool, because a connection belongs to one loop."""
 
-    connect = _AsyncConnection
-
     def __init__(self) -> None:
         self._pools: dict[asyncio.AbstractEventLoop, tuple[Pool, AsyncGenerator[None, None]]] = {}
+
+    def connect(self, endpoint: Endpoint, tls: ssl.SSLContext) -> Connection:
+        return AsyncProxied(endpoint, tls) if endpoint.proxy else AsyncExchange(endpoint, tls)
 
     async def pool(self) -> Pool:
         loop = asyncio.get_running_loop()

@@ -1,6 +1,8 @@
 """Records: values under exact names, written atomically and returned as they were sent."""
 
 import base64
+import dataclasses
+import functools
 import logging
 import struct
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -197,18 +199,25 @@ def _packed(vector: Vector) -> str:
         raise ValueError(f"a vector must be a flat list of numbers that fit a 32-bit float: {error}") from None
 
 
+@functools.cache
+def _defaults(kind: type) -> dict[str, Any]:
+    return {field.name: field.default for field in dataclasses.fields(kind)}
+
+
 def _fields(operation: Step | Get | Find) -> dict[str, Any]:
     """Returns the JSON object of a step or a read, without the fields that have their default."""
-    check(type(operation), vars(operation).items())
+    defaults = _defaults(type(operation))
+    chosen = [(name, value) for name, value in vars(operation).items() if value is not defaults.get(name)]
+    check(type(operation), chosen)
     fields: dict[str, Any] = {}
-    for name, value in vars(operation).items():
+    for name, value in chosen:
         if name == "value" and isinstance(value, bytes | bytearray | memoryview):
             fields["bytes"] = base64.b64encode(value).decode()
-        elif name == "vector" and value is not None:
+        elif name == "vector":
             fields[name] = _packed(value)
-        elif name == "vectors" and value is not None:
+        elif name == "vectors":
             fields[name] = [_packed(vector) for vector in value]
-        elif name == "value" or value is not getattr(type(operation), name, None):
+        else:
             fields[name] = text_list(value) if name in ("space", "prefix") else value
     return fields
 

@@ -13,16 +13,17 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
-from functools import lru_cache, partial
+from functools import partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, unquote, urlencode
 
 import httpx
 
+from ._connection import Connection, Request, Response
 from ._credentials import Credentials
 from ._endpoints import Endpoint, TLSFiles, tls_context
 from ._errors import Conflict, Error, InvalidRequest, LeaseLost, NotFound, OutcomeUnknown, Refused, Unavailable, refusal
-from ._io import IO, AsyncIO, BlockingIO, Connection
+from ._io import IO, AsyncIO, BlockingIO
 from ._local import LocalNode
 from ._values import encode, segment
 
@@ -37,8 +38,7 @@ _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError)
 # An attempt with less time than this would only make the outcome of a write unknown.
 _ATTEMPT_SECONDS_MIN = 0.05
 _PAUSE_SECONDS_MAX = 0.4
-# Parsing a URL is a tenth of the work of a small request, and most requests go to a few URLs.
-_parse_url = lru_cache(maxsize=64)(httpx.URL)
+_TARGET_BYTES_MAX = 65_000
 
 held_leases: ContextVar[tuple[tuple["Cluster", "Lease"], ...]] = ContextVar("mnemedb.held_leases", default=())
 """The leases of the enclosing `lease` blocks, innermost first."""
@@ -52,7 +52,7 @@ class Cluster:
     ) -> None:
         self.endpoints = endpoints
         self._tls_files = tls
-        # Loading the trusted certificates takes long, and httpx does it even for plain HTTP unless it gets a context.
+        # Loading the trusted certificates takes long, and httpx does it for any proxy unless it gets a context.
         self.tls = tls_context(*tls) if tls else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.credentials = credentials
         self.local = local
@@ -94,7 +94,7 @@ class Call:
 class Reply:
     """A successful response. For a stream, the caller reads from `stream` and closes it."""
 
-    headers: httpx.Headers
+    headers: Mapping[str, str]
     body: Any = None
     stream: Connection | None = None
 
@@ -263,20 +263,22 @@ class Session:
     async def _attempt(
         self, call: Call, content: bytes | None, endpoint: Endpoint, seconds: float, deadline: float
     ) -> Reply | _Failure:
-        request = self._request(call, content, endpoint, seconds)
+        request = self._request(call, content)
         pool = await self.io.pool()
         try:
             connection = pool.take(endpoint) or self.io.connect(endpoint, self.cluster.tls)
         except OSError as error:
             return _Failure(f"cannot connect: {error}", is_lasting=True)
-        connection.deadline.at = deadline
+        timeouts = connection.timeouts
+        timeouts.connect = min(seconds, self.timeout)
+        timeouts.silence = seconds
+        timeouts.deadline = deadline
         try:
             response = await connection.send(request)
             if call.stream_silence and response.status_code == 200 and _is_from_node(response, b""):
                 self.cluster.has_responded = True
-                # httpx looks this up again when it starts to read the body.
-                request.extensions["timeout"]["read"] = call.stream_silence
-                connection.deadline.at = math.inf
+                timeouts.silence = call.stream_silence
+                timeouts.deadline = math.inf
                 return Reply(response.headers, stream=connection)
             body = await connection.receive_all()
         except BaseException as error:
@@ -285,11 +287,11 @@ class Session:
                 return _broken(error, seconds)
             raise
         await pool.keep(endpoint, connection)
-        if response.status_code == 401 and self.cluster.credentials.reload(request):
+        if response.status_code == 401 and self.cluster.credentials.reload(request.credentials):
             return _Failure("the key was refused, and its file has changed")
         return await self._interpret(call, response, body, deadline)
 
-    def _request(self, call: Call, content: bytes | None, endpoint: Endpoint, seconds: float) -> httpx.Request:
+    def _request(self, call: Call, content: bytes | None) -> Request:
         headers = dict(call.headers)
         if content is not None:
             headers["Content-Type"] = "application/json"
@@ -299,18 +301,14 @@ class Session:
             headers["Idempotency-Key"] = call.key
         elif self.consistency:
             headers["X-Consistency"] = self.consistency
-        query = urlencode({name: _query_text(value) for name, value in call.query.items() if value is not None})
-        timeout = {"connect": min(seconds, self.timeout), "write": seconds, "read": seconds}
-        try:
-            url = _parse_url(endpoint.base_url + call.path + (query and "?" + query))
-        except httpx.InvalidURL as error:
-            raise ValueError(f"the arguments do not fit into a URL ({error}); shorten them") from None
-        request = httpx.Request(call.method, url, headers=headers, content=content, extensions={"timeout": timeout})
-        if self.cluster.credentials.headers:
-            request.headers.update(self.cluster.credentials.headers)
-        return request
+        target = call.path
+        if query := [(name, _query_text(value)) for name, value in call.query.items() if value is not None]:
+            target += "?" + urlencode(query)
+        if len(target) > _TARGET_BYTES_MAX:
+            raise ValueError("the arguments do not fit into a URL; shorten them")
+        return Request(call.method, target, headers, self.cluster.credentials.headers, content)
 
-    async def _interpret(self, call: Call, response: httpx.Response, body: bytes, deadline: float) -> Reply | _Failure:
+    async def _interpret(self, call: Call, response: Response, body: bytes, deadline: float) -> Reply | _Failure:
         status = response.status_code
         if not _is_from_node(response, body):
             if body.startswith(_NEEDS_TLS):
@@ -347,7 +345,7 @@ class Session:
         raise error
 
 
-def _is_from_node(response: httpx.Response, body: bytes) -> bool:
+def _is_from_node(response: Response, body: bytes) -> bool:
     headers = response.headers
     return "x-mneme-applied-index" in headers or _VARY in headers.get("vary", "") or body.startswith(_EARLY_REFUSALS)
 

@@ -4,6 +4,7 @@ import base64
 import json
 import math
 import re
+import sys
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime
@@ -86,10 +87,12 @@ def _json_value(value: Any) -> Any:
     raise TypeError(f"a value of type {type(value).__name__} is not JSON serializable; convert it first")
 
 
+_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_json_value)
+
+
 def encode(value: Any) -> bytes:
     """Returns JSON in UTF-8. A lone surrogate has no UTF-8 form, and its backslash escape is also valid JSON."""
-    text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_json_value)
-    return text.encode("utf-8", "backslashreplace")
+    return _ENCODER.encode(value).encode("utf-8", "backslashreplace")
 
 
 def well_formed(text: str) -> str:
@@ -106,6 +109,8 @@ def segment(name: str) -> str:
 
 def parse_time(text: str) -> datetime:
     """Parses RFC 3339. Python 3.10 accepts neither `Z` nor nine digits in a fraction."""
+    if sys.version_info >= (3, 11):
+        return datetime.fromisoformat(text.upper())
     text = _FRACTION.sub(lambda match: "." + match[1][:6].ljust(6, "0"), text.upper())
     return datetime.fromisoformat(text.replace("Z", "+00:00"))
 

@@ -8,7 +8,8 @@ from typing import Any
 
 import httpx
 
-from ._io import Blocking, Connection, blocking, finish
+from ._connection import Connection
+from ._io import Blocking, blocking, finish
 from ._session import Call, Session
 from ._values import Result, optional_time
 

@@ -9,6 +9,7 @@ import uuid
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from types import NoneType
 from typing import Any, NamedTuple
 
 from langgraph.store.base import (
@@ -47,6 +48,8 @@ class _Vectors(NamedTuple):
 
 def _plain(value: Any, keeps_floats: bool = False) -> Any:
     """Converts to JSON's types as LangGraph's database stores do, which store NaN and the infinities as null."""
+    if type(value) in (str, int, bool, NoneType):
+        return value
     if isinstance(value, Mapping):
         return {_plain(name): _plain(member, keeps_floats) for name, member in value.items()}
     if isinstance(value, list | tuple):
@@ -246,12 +249,14 @@ class Store(BaseStore):
                 steps.append(self._step(op, vectors))
             else:
                 raise ValueError(f"{type(op).__name__} is not an operation of a LangGraph store")
-        for (position, read), page in zip(reads.items(), await records.read(reads.values()), strict=True):
+        pages = await records.read(reads.values()) if reads else []
+        for (position, read), page in zip(reads.items(), pages, strict=True):
             if isinstance(read, Find):
                 results[position] = [SearchItem(**self._item(record), score=record.score) for record in page]
             elif page:
                 results[position] = Item(**self._item(page[0]))
-        await records.write_all(steps)
+        if steps:
+            await records.write_all(steps)
         return results
 
     def _item(self, record: Record) -> dict[str, Any]:
