@@ -37,7 +37,8 @@ def contents() -> Any:
 
 def leader() -> int | None:
     for place, node in enumerate(cluster.nodes):
-        if re.search(r'"role": ?"leader"', sandbox.attempt("cluster", "status", "--json", f"--endpoints={node.endpoint}").stdout):
+        status = sandbox.attempt("cluster", "status", "--json", f"--endpoints={node.endpoint}").stdout
+        if re.search(r'"role": ?"leader"', status):
             return place + 1
     return None
 

@@ -206,9 +206,10 @@ def _defaults(kind: type) -> dict[str, Any]:
 
 def _fields(operation: Step | Get | Find) -> dict[str, Any]:
     """Returns the JSON object of a step or a read, without the fields that have their default."""
-    defaults = _defaults(type(operation))
+    kind: type = type(operation)
+    defaults = _defaults(kind)
     chosen = [(name, value) for name, value in vars(operation).items() if value is not defaults.get(name)]
-    check(type(operation), chosen)
+    check(kind, chosen)
     fields: dict[str, Any] = {}
     for name, value in chosen:
         if name == "value" and isinstance(value, bytes | bytearray | memoryview):
