@@ -30,7 +30,7 @@ struct LinkCheckerTests {
             #expect(check(link, read).violationCount == 0)
             #expect(check(link, unlink, read).hasViolation("exists again"))
             #expect(check(link, .ok("delete", "a"), read).hasViolation("exists again"))
-            #expect(check(link.failing("503 no leader"), read).hasViolation("nobody made it"))
+            #expect(check(link.failing("503 no leader"), read).hasViolation("no client made it"))
         }
     }
 
@@ -46,6 +46,6 @@ struct LinkCheckerTests {
         #expect(check(correct, shown).violationCount == 0)
         #expect(check(correct.unanswered, shown).violationCount == 0)
         #expect(check(correct, absent[0]).hasViolation("is missing"))
-        #expect(check(shown).hasViolation("nobody made it"))
+        #expect(check(shown).hasViolation("no client made it"))
     }
 }

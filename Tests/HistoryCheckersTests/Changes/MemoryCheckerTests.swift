@@ -85,7 +85,7 @@ struct MemoryCheckerTests {
         #expect(check(store.unanswered, list(row("x")), list()).hasViolation("is missing"))
         #expect(check(store.failing("503 no leader"), list(row("x"))).hasViolation("its request was refused"))
         #expect(check(store, list(row("m"), row("x"))).hasViolation("exists with a second id"))
-        #expect(check(store, list(row("m"), ["id": "x", "content": "?"])).hasViolation("which nobody sent"))
+        #expect(check(store, list(row("m"), ["id": "x", "content": "?"])).hasViolation("which no client sent"))
     }
 
     @Test func `a memory is corrected once`() {
@@ -93,7 +93,7 @@ struct MemoryCheckerTests {
         let second = Call.ok("correct", key: "b", ["id": "m", "content": "b"], ["id": "b"])
         #expect(check(store, first, second.failing("mismatch")).violationCount == 0)
         #expect(check(store, first, second).hasViolation("was corrected twice"))
-        #expect(check(store, second.failing("mismatch")).hasViolation("nobody corrected it"))
+        #expect(check(store, second.failing("mismatch")).hasViolation("no client corrected it"))
     }
 
     @Test func `the hits of a recall are reads, which also show a correction`() {

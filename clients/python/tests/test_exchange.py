@@ -180,7 +180,7 @@ def test_a_refusal_is_read_although_the_request_was_not_taken(bench: Bench) -> N
         assert bench.post(connection, bytes(32 << 20)) == b"large"
 
 
-def test_a_stream_that_nobody_reads_holds_back_its_server(bench: Bench) -> None:
+def test_an_unread_stream_applies_backpressure(bench: Bench) -> None:
     size = 64 << 20
 
     def flood(connection: socket.socket, requests: BufferedReader) -> None:

@@ -60,7 +60,7 @@ extension MnemeDatabase {
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes),
             let rows = body["memories"]?.arrayValue
         else { return MnemeDatabase.unexpected(response) }
-        // A memory with another content becomes an element that nobody added.
+        // A memory with another content becomes an element that no client added.
         let elements = rows.map { row -> JSONValue in
             let title = row["title"]?.stringValue ?? ""
             let content = row["content"]?.stringValue ?? ""

@@ -14,13 +14,13 @@ struct NamespaceRemoval: Sendable {
     /// - Returns: Whether nothing is left.
     func run() async -> Bool {
         var deadline = ContinuousClock.now + Self.patience
-        var fewest = Int.max
+        var lastCount = Int.max
         while ContinuousClock.now < deadline {
             if let requests = await nextRequests() {
                 if requests.isEmpty { return true }
                 await send(requests)
-                if requests.count != fewest { deadline = .now + Self.patience }
-                fewest = requests.count
+                if requests.count != lastCount { deadline = .now + Self.patience }
+                lastCount = requests.count
             }
             await pause(.milliseconds(100))
         }
@@ -35,7 +35,7 @@ struct NamespaceRemoval: Sendable {
             case .ok(.array(let memories), _, _) = await MnemeDatabase.listMemories(below: root, on: connection)
         else { return nil }
         let id = { (row: JSONValue) in row["id"]?.stringValue ?? "" }
-        // Only a decided request can be removed, and only its approver may reject it, so the policies go first.
+        // The policies go first, because they could refuse the other steps. Only a decided request can be removed.
         var clearings: [ClientRequest] = []
         for memory in memories where memory["title"]?.stringValue?.hasPrefix("_standard:") == true {
             let target = PolicyChanges.target(memory["namespace"]?.stringValue ?? "")

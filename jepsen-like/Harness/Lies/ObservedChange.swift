@@ -26,19 +26,31 @@ struct ObservedChange: Sendable {
         body = request.body.flatMap(JSONValue.init(bytes:)) ?? .null
         let path = request.target.split(separator: "/").dropFirst(2).map(String.init)
         let area = body["namespace"]?.stringValue?.split(separator: "/").dropFirst().first
-        let effect: Effect = request.method == "DELETE" ? .remove : request.method == "PUT" ? .edit : .add
         switch (path.first, path.count) {
-        case _ where request.method == "GET": return nil
+        case _ where request.method == "GET" || area == "policies": return nil
         case ("memories", 1), ("remember", 1):
-            guard area != "policies" else { return nil }
-            (kind, self.effect, object) = (area == "governed" ? .approvals : .memories, .add, nil)
-        case ("memories", 2): (kind, self.effect, object) = (.memories, effect, path[1])
-        case ("links", 1): (kind, self.effect, object) = (.links, effect, body.text)
+            kind = area == "governed" ? .approvals : .memories
+            object = nil
+        case ("memories", 2):
+            kind = .memories
+            object = path[1]
+        case ("links", 1):
+            kind = .links
+            object = body.text
         case ("namespaces", 3) where path[1].contains("policies"):
-            (kind, self.effect, object) = (.policies, effect, path[1])
-        case ("pending", 3): (kind, self.effect, object) = (.approvals, path[2] == "reject" ? .remove : .edit, path[1])
+            kind = .policies
+            object = path[1]
+        case ("pending", 3):
+            kind = .approvals
+            object = path[1]
         default: return nil
         }
+        effect =
+            switch (request.method, path.last) {
+            case ("DELETE", _), (_, "reject"): .remove
+            case ("PUT", _), (_, "approve"): .edit
+            default: .add
+            }
     }
 
     /// The request with other contents.

@@ -72,16 +72,19 @@ public final class TestBed: Sendable {
     /// Values that clients have shared during the run, such as memory ids, keyed by kind.
     private let sharedValues = Mutex<[String: [JSONValue]]>([:])
 
+    private let counts = Mutex<[String: Int]>([:])
+
+    /// Adds one to a counter, and returns its new value.
+    func nextCount(of kind: String) -> Int {
+        counts.withLock { counts in
+            counts[kind, default: 0] += 1
+            return counts[kind, default: 0]
+        }
+    }
+
     /// Shares a value with the other clients under the given kind.
     public func remember(_ kind: String, _ value: JSONValue) {
         sharedValues.withLock { $0[kind, default: []].append(value) }
-    }
-    /// Adds one to a counter, and returns its new value.
-    func nextCount(of kind: String) -> Int {
-        sharedValues.withLock { values in
-            values[kind, default: []].append(.null)
-            return values[kind]?.count ?? 0
-        }
     }
     /// Returns all shared values of a kind, oldest first.
     public func remembered(_ kind: String) -> [JSONValue] { sharedValues.withLock { $0[kind] ?? [] } }

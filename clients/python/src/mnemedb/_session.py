@@ -38,7 +38,7 @@ _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError)
 # An attempt with less time than this would only make the outcome of a write unknown.
 _ATTEMPT_SECONDS_MIN = 0.05
 _PAUSE_SECONDS_MAX = 0.4
-_TARGET_BYTES_MAX = 65_000
+_TARGET_BYTES_MAX = 1 << 16
 
 held_leases: ContextVar[tuple[tuple["Cluster", "Lease"], ...]] = ContextVar("mnemedb.held_leases", default=())
 """The leases of the enclosing `lease` blocks, innermost first."""

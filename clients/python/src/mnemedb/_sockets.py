@@ -13,7 +13,7 @@ import httpx
 from ._exchange import Exchange
 
 _PART_BYTES_MAX = 1 << 16
-# An asyncio connection stops reading while this many parts wait, as for a watch that nobody iterates.
+# An asyncio connection stops reading while this many parts wait, as for a watch that is not being read.
 _WAITING_PARTS_MAX = 8
 
 

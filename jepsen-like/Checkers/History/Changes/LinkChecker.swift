@@ -118,7 +118,7 @@ struct LinkModel: ObjectModel {
     private func contradiction(exists: Bool, _ state: State) -> String? {
         switch state {
         case .linked: exists ? nil : "is missing, although it was made and not removed"
-        case .absent: exists ? "exists, although nobody made it" : nil
+        case .absent: exists ? "exists, although no client made it" : nil
         case .unlinked, .ended: exists ? "exists again after its removal" : nil
         }
     }

@@ -144,7 +144,7 @@ struct MemoryModel: ObjectModel {
             return state.isCorrected ? "was corrected twice" : nil
         case .readCorrected(let isCorrected):
             guard isCorrected != state.isCorrected else { return nil }
-            return isCorrected ? "is shown as corrected, although nobody corrected it" : "has lost its correction"
+            return isCorrected ? "is shown as corrected, although no client corrected it" : "has lost its correction"
         }
     }
 }

@@ -57,7 +57,7 @@ struct ObjectHistories<Model: ObjectModel> {
     /// Checks the objects, and adds the statistics that every kind reports.
     func check(_ kind: ChangeKind, _ calls: [Call], limits: LinearizabilityLimits, _ result: inout CheckResult) {
         check(limits: limits, &result)
-        // The models explain 403, 404 and 409. Clients send no invalid request.
+        // Clients send only valid requests. The models explain 403 and 404, and 429 is a rate limit.
         for call in calls where kind.functions.contains(call.function) && call.isClientError {
             guard let status = call.status, ![403, 404, 429].contains(status) else { continue }
             result.markUnknown("a valid request was refused with \(status)", about: [call])

@@ -37,7 +37,8 @@ struct Origins {
     mutating func identify(_ id: String, content: JSONValue, in list: Call, _ result: inout CheckResult) {
         guard calls[id] == nil, reported.insert(id).inserted else { return }
         guard let call = callsByContent[content] else {
-            return result.addViolation("\(noun) \(id) has the content \(content.words), which nobody sent", by: [list])
+            return result.addViolation(
+                "\(noun) \(id) has the content \(content.words), which no client sent", by: [list])
         }
         if call.outcome == .fail {
             result.addViolation("\(name(of: call)) exists, although its request was refused", by: [call, list])
