@@ -48,7 +48,8 @@ actor Liar {
             toldCount += 1
             return await send(change.altered, node)
         case .refused where isChosen:
-            guard let response = await send(request, node), response.status < 300 else { return nil }
+            let response = await send(request, node)
+            guard let status = response?.status, status < 300 else { return response }
             toldCount += 1
             return Self.response(["error": "no leader"], status: 503)
         case .delayed where isChosen:

@@ -16,6 +16,8 @@ struct SabotageCommand: AsyncParsableCommand {
             repeated for every change, the same with -rarely for one in eight, or lost or revived for a single object.
             """)
 
+    private static let triesMax = 3
+
     @OptionGroup var common: CommonOptions
     @Option(help: "Comma-separated bugs and lies, or 'bugs' or 'lies' for all of them. (default: both)")
     var only: String?
@@ -36,13 +38,26 @@ struct SabotageCommand: AsyncParsableCommand {
                 missed += try report(label, findings.first, result, console)
             }
             for lie in Lie.all where chosen.contains("lies") || chosen.contains(lie.name) {
-                let result = try await Runner.run(try options(for: lie), console: console, isQuiet: true)
+                let result = try await runUntilTold(lie, console)
                 let violation = result.judgements.first { $0.name == lie.kind.rawValue }?.violations.first
-                let wasTold = result.judgements.contains { $0.name == "lie" && $0.validity == .valid }
-                missed += try report(lie.name, wasTold ? violation : nil, result, console)
+                missed += try report(lie.name, Self.wasTold(in: result) ? violation : nil, result, console)
             }
         }
         guard missed == 0 else { throw ExitCode.broken }
+    }
+
+    /// Repeats a run in which no change suited the lie, as on a slow machine. A run with the lie is never repeated.
+    private func runUntilTold(_ lie: Lie, _ console: Console) async throws -> RunResult {
+        var triesLeft = Self.triesMax
+        while true {
+            let result = try await Runner.run(try options(for: lie), console: console, isQuiet: true)
+            triesLeft -= 1
+            if Self.wasTold(in: result) || triesLeft == 0 { return result }
+        }
+    }
+
+    private static func wasTold(in result: RunResult) -> Bool {
+        result.judgements.contains { $0.name == "lie" && $0.validity == .valid }
     }
 
     /// Prints the outcome of a run, and returns 1 if it missed the sabotage.
