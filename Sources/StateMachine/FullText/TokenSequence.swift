@@ -4,6 +4,9 @@ package struct TokenSequence: Sendable {
     private static let tokenBytesMax = 32_768
     /// Separates columns, because a phrase cannot span two of them.
     package static let gap = 0
+    /// The six bits of a token's hash that number its ending.
+    package static let endingShift = 32
+    package static let endingMask = 63 << endingShift
 
     /// The lowest bit marks a token that has the same position as the previous one.
     package let entries: [Int]
@@ -43,10 +46,29 @@ package struct TokenSequence: Sendable {
         self.init([row.text(0), row.text(1), row.text(2)], segmenter)
     }
 
-    /// Returns a 63-bit hash with the process's secret key, so that no writer can make two tokens collide.
+    /// Hashes a token with the process's secret key, so that no writer can make two tokens collide.
+    ///
+    /// Only the stem is hashed, and the ending is numbered. The regular forms of most English words therefore differ
+    /// only in `endingMask`, which lets readers count them together.
     package static func hash(_ token: UnsafeRawBufferPointer) -> Int {
+        let (stemBytes, ending) = split(UnsafeRawBufferPointer(rebasing: token.prefix(tokenBytesMax)))
         var hasher = Hasher()
-        hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: token.prefix(tokenBytesMax)))
-        return hasher.finalize() & ~1
+        hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: token.prefix(stemBytes)))
+        return hasher.finalize() & ~(endingMask | 1) | ending << endingShift
+    }
+
+    /// Splits *carried* into *car* and a number for *r*, *i* and *ed*. No two tokens give the same result.
+    private static func split(_ token: UnsafeRawBufferPointer) -> (stemBytes: Int, ending: Int) {
+        var end = token.count
+        func drop(_ letters: StaticString) -> Bool {
+            let start = end - letters.utf8CodeUnitCount
+            guard start > 0, letters.withUTF8Buffer({ $0.elementsEqual(token[start..<end]) }) else { return false }
+            end = start
+            return true
+        }
+        let suffix = drop("ing") ? 1 : drop("ed") ? 2 : drop("es") ? 3 : drop("s") ? 4 : drop("e") ? 5 : 0
+        let vowel = drop("y") ? 1 : drop("i") ? 2 : 0
+        let doubled = end > 1 && token[end - 1] == token[end - 2] ? 1 : 0
+        return (end - doubled, (suffix * 3 + vowel) * 2 + doubled)
     }
 }

@@ -15,8 +15,8 @@ final class TextStatistics: Sendable {
         var totals: TextTotals?
         var tracked = TrackedCounts()
         var postings = PostingLists()
-        /// The number of rows through `loadedRow` that contain each token.
-        var rowsByToken: [IntegerKey: Int32] = [:]
+        /// The counts of the rows through `loadedRow`.
+        var tokens = TokenCounts()
         /// It is `.max` once all rows are loaded, and nil if the store has too many distinct tokens.
         var loadedRow: Int64? = 0
         /// The number of lookups since the last step of loading that a complete load would have spared.
@@ -29,24 +29,14 @@ final class TextStatistics: Sendable {
             recent[(recent.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0)...]
         }
 
-        mutating func tally(_ tokens: [Int], step: Int, tokensMax: Int) {
-            guard loadedRow != nil else { return }
-            for token in tokens {
-                if let slot = rowsByToken.index(forKey: IntegerKey(token)) {
-                    rowsByToken.values[slot] += Int32(step)
-                    if rowsByToken.values[slot] == 0 { rowsByToken.remove(at: slot) }
-                } else if rowsByToken.count < tokensMax {
-                    rowsByToken[IntegerKey(token)] = Int32(step)
-                } else {
-                    loadedRow = nil
-                }
-            }
-            if loadedRow == nil { rowsByToken = [:] }
+        mutating func tally(_ words: [WordForms], step: Int, bytesMax: Int) {
+            guard loadedRow != nil, !tokens.add(words, step: step, bytesMax: bytesMax) else { return }
+            loadedRow = nil
+            tokens = TokenCounts()
         }
     }
     /// A step of loading takes about as long as this many misses.
     private static let missesPerStep = 16
-    private static let bytesPerToken = 16
 
     private let state: Mutex<State>
     private let isUsed = Atomic(false)
@@ -56,8 +46,8 @@ final class TextStatistics: Sendable {
     private let bytesMax: Int
     private let postingBytesMax: Int
     private var recentBytesMax: Int { bytesMax / 4 }
-    private var trackedBytesMax: Int { bytesMax / 8 * 3 }
-    private var tokensMax: Int { bytesMax / 8 * 3 / Self.bytesPerToken }
+    private var trackedBytesMax: Int { bytesMax / 4 }
+    private var tokenBytesMax: Int { bytesMax / 2 }
     /// The amount of hashed text in one step of loading.
     var stepBytes: Int { bytesMax / 128 }
 
@@ -68,7 +58,7 @@ final class TextStatistics: Sendable {
     }
 
     var heapBytes: Int {
-        state.withLock { $0.recentBytes + $0.tracked.heapBytes + $0.rowsByToken.count * Self.bytesPerToken }
+        state.withLock { $0.recentBytes + $0.tracked.heapBytes + $0.tokens.heapBytes }
     }
 
     var postingBytes: Int { state.withLock { $0.postings.heapBytes } }
@@ -96,7 +86,7 @@ final class TextStatistics: Sendable {
                 state.tracked.apply(edit)
                 state.postings.apply(edit, bytesMax: postingBytesMax)
                 guard edit.row <= state.loadedRow ?? 0 else { continue }
-                state.tally(edit.text.distinctTokens, step: edit.step, tokensMax: tokensMax)
+                state.tally(edit.text.words, step: edit.step, bytesMax: tokenBytesMax)
             }
             batch.index = index
             state.recent.append(batch)
@@ -142,17 +132,17 @@ final class TextStatistics: Sendable {
     func rows(
         with phrases: [TokenSequence.Phrase], at index: UInt64, _ count: () throws(StoreError) -> Int
     ) throws(StoreError) -> Int {
-        let isToken = phrases.count == 1 && phrases[0].count == 1
+        let areTokens = phrases.allSatisfy { $0.count == 1 }
         let known = withState(at: index) { state -> Int? in
-            let isListed = isToken && state.loadedRow == .max
-            let latest =
-                isListed ? Int(state.rowsByToken[IntegerKey(phrases[0][0])] ?? 0) : state.tracked.rows(with: phrases)
+            let listed =
+                areTokens && state.loadedRow == .max ? state.tokens.rows(withAnyOf: phrases.map { $0[0] }) : nil
+            let latest = listed ?? state.tracked.rows(with: phrases)
             return latest.map { $0 - state.edits(after: index).change(inRowsWith: phrases) }
         }
         if let known { return known }
         let rows = try count()
         withState(at: index) { state -> Void? in
-            if isToken { state.misses += 1 }
+            if areTokens, phrases.count == 1 { state.misses += 1 }
             let latest = rows + state.edits(after: index).change(inRowsWith: phrases)
             return state.tracked.track(phrases, rows: latest, bytesMax: trackedBytesMax)
         }
@@ -229,13 +219,13 @@ final class TextStatistics: Sendable {
     ) throws(StoreError) -> Bool {
         guard let loaded: Int64 = withState(at: index, { $0.loadedRow }), loaded < .max else { return false }
         let (texts, last) = try read(loaded)
-        let tokens = texts.flatMap(\.distinctTokens)
+        let words = texts.flatMap(\.words)
         return withState(at: index) { state -> Bool? in
             guard state.loadedRow == loaded else { return false }
             state.loadedRow = last
-            state.tally(tokens, step: 1, tokensMax: tokensMax)
+            state.tally(words, step: 1, bytesMax: tokenBytesMax)
             for edit in state.edits(after: index).flatMap(\.edits) where edit.row > loaded && edit.row <= last {
-                state.tally(edit.text.distinctTokens, step: edit.step, tokensMax: tokensMax)
+                state.tally(edit.text.words, step: edit.step, bytesMax: tokenBytesMax)
             }
             // Most tracked groups are single tokens, which apply need not adjust twice.
             if state.loadedRow == .max { state.tracked = TrackedCounts() }

@@ -24,16 +24,6 @@ extension TokenSequence {
     /// The hash of the token at an offset.
     subscript(offset: Int) -> Int { entries[offset] & ~1 }
 
-    var distinctTokens: [Int] {
-        var tokens: [Int] = []
-        tokens.reserveCapacity(entries.count)
-        var seen = Set<IntegerKey>(minimumCapacity: entries.count)
-        for entry in entries where entry != Self.gap && seen.insert(IntegerKey(entry & ~1)).inserted {
-            tokens.append(entry & ~1)
-        }
-        return tokens
-    }
-
     /// Returns how many leading tokens of a phrase match, starting at an offset.
     func matchLength(of phrase: Phrase, at offset: Int) -> Int {
         guard self[offset] == phrase[0] else { return 0 }
