@@ -2,7 +2,8 @@
 extension StoreReader {
     /// A read by version looks at up to this many spaces to decide how to find its records.
     private static let countedSpacesMax = 1_024
-    /// A read by version keeps to the order of the whole store while one row in this many is selected.
+    /// A read by version keeps to the order of the whole store while one row in this many is selected, unless it has
+    /// fewer spaces than this to merge.
     private static let rowsPerSelectedMax = 16
 
     /// Runs the reads of one request, within the bounds of one response.
@@ -122,28 +123,35 @@ extension StoreReader {
             patience += Self.rowsPerSelectedMax
             wantsMore = try visit(record)
         }
-        let all = "SELECT version FROM records WHERE version \(beyond) ?1 ORDER BY version \(direction)"
-        let isFinished = try database.scan(all, [.integer(last)]) { row throws(StoreError) in
-            try offer(row)
-            return wantsMore && patience > 0
+        if patience >= Self.rowsPerSelectedMax {
+            let all = "SELECT version FROM records WHERE version \(beyond) ?1 ORDER BY version \(direction)"
+            let isFinished = try database.scan(all, [.integer(last)]) { row throws(StoreError) in
+                try offer(row)
+                return wantsMore && patience > 0
+            }
+            guard !isFinished, wantsMore else { return }
         }
-        guard !isFinished, wantsMore else { return }
         func next(in space: String, after version: String) -> String {
             """
             (SELECT r.version FROM records r WHERE r.space = \(space) AND r.version \(beyond) \(version)
             ORDER BY r.version \(direction) LIMIT 1)
             """
         }
+        let value = """
+            (SELECT v.value FROM records r CROSS JOIN record_values v ON v.version = r.version
+            WHERE r.version = merged.version AND r.is_json)
+            """
         // The ORDER BY makes the queue of the recursive query a priority queue, with one entry for each space.
         let merged = """
             WITH RECURSIVE merged (version, space) AS (
                 SELECT \(next(in: "s.id", after: "?1")), s.id FROM \(spaces)
                 UNION ALL SELECT \(next(in: "merged.space", after: "merged.version")), space FROM merged
                 WHERE version NOT NULL ORDER BY 1 \(direction))
-            SELECT version FROM merged WHERE version NOT NULL
+            SELECT version, \(query.filter == nil ? "NULL" : value) FROM merged WHERE version NOT NULL
             """
         try database.scan(merged, [.integer(last)] + bounds) { row throws(StoreError) in
-            try offer(row)
+            // Most records fail a filter, and then need no further statement.
+            if query.filter?.matches(row.bytes(1)) != false { try offer(row) }
             return wantsMore
         }
     }
