@@ -37,6 +37,20 @@ struct ClientArguments: ParsableArguments {
     @Option(help: ArgumentHelp("Write only while this lease is held. (env MNEME_LEASE)", valueName: "name/token"))
     var ifLease: String?
 
+    /// Returns what `parse([])` does, in much less time.
+    static func withoutOptions() throws -> Self {
+        var arguments = Self()
+        arguments.endpoints = nil
+        arguments.connection = nil
+        arguments.certs = nil
+        arguments.json = false
+        arguments.timeout = defaultTimeout
+        arguments.apiKey = nil
+        arguments.ifLease = nil
+        try arguments.validate()
+        return arguments
+    }
+
     mutating func validate() throws {
         try ActiveConnection.choose(connection, endpoints: endpoints)
         // Some commands create further clients, which read the key and the lease from the environment.

@@ -42,11 +42,11 @@ struct CommandRoute {
     /// Parses the command line, with the common options moved after the command names.
     func parse() throws -> any ParsableCommand {
         let mistake = unknownCommand
-        // Parsing from the root inspects every command, which would delay each prompt that runs a hook.
-        if path.first == "mcp", mistake == nil, !asksForHelp {
+        // Parsing from the root inspects every command, which takes longer than most commands do.
+        if !path.isEmpty, mistake == nil, !asksForHelp {
             // The root reports an error or a help request below, with the whole command line.
             let parsed = try? command.parseAsRoot(common + rest)
-            if let parsed, parsed is MCPCommand.Hook || parsed is MCPCommand.Serve { return parsed }
+            if let parsed, command.runs(parsed) { return parsed }
         }
         // After a command with a default subcommand the word may be an argument, as in `mneme backup FILE`.
         if let mistake, command.configuration.defaultSubcommand == nil { throw mistake }
@@ -92,6 +92,12 @@ extension ParsableCommand {
 
     fileprivate static func subcommand(named name: String) -> (any ParsableCommand.Type)? {
         configuration.subcommands.first { $0._commandName == name }
+    }
+
+    /// Whether a parsed command is this one or its default, and not a request for help.
+    fileprivate static func runs(_ parsed: any ParsableCommand) -> Bool {
+        let kind = type(of: parsed)
+        return configuration.subcommands.isEmpty ? kind == self : kind == configuration.defaultSubcommand
     }
 
     /// The paths of all visible commands below this one that are called `name`.

@@ -4,6 +4,7 @@ import ArgumentParser
 import ClusterTools
 import Foundation
 import JSON
+import MCP
 import MCPRelay
 import Mining
 import PersonalNode
@@ -140,6 +141,7 @@ extension MCPCommand {
             if let (entry, withheld) = try file.startedEntry(environment, in: directories), entry.intermediary == nil {
                 for variable in withheld { unsetenv(variable) }
                 for (variable, value) in entry.environment { setenv(variable, value, 1) }
+                if let server = try Serve.installed(as: entry.arguments) { return server }
                 if let server = try CommandRoute(entry.arguments).parse() as? Serve { return server }
             }
             throw ToolError(
@@ -191,5 +193,22 @@ extension MCPCommand.Hook {
         hook.file = words[5]
         hook.timeout = defaultTimeout
         return hook
+    }
+}
+
+extension MCPCommand.Serve {
+    /// Reads the arguments of the usual entries, because ArgumentParser would delay each prompt. Returns nil for any others.
+    fileprivate static func installed(as words: [String]) throws -> Self? {
+        guard words.count == 3, words.starts(with: ["mcp", "--profile"]),
+            let profile = ServerCapabilities.Profile(argument: words[2])
+        else { return nil }
+        var server = Self()
+        server.profile = profile
+        server.namespace = nil
+        server.tier = nil
+        server.db = nil
+        server.agentId = nil
+        server.client = try ClientArguments.withoutOptions()
+        return server
     }
 }
