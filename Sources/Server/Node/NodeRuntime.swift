@@ -353,6 +353,8 @@ private struct Threads {
 
     init(coreLoop: any EventLoop) throws {
         threads = try ["log", "apply", "snapshot", "marks"].map { try ThreadQueue(name: "mneme-\($0)") }
+        // Tools such as `top` and `perf` then show the names.
+        for thread in threads { thread.submit { Thread.current.name = thread.name } }
         queues = RaftNode.Queues(
             core: EventLoopQueue(eventLoop: coreLoop), log: threads[0], apply: threads[1], background: threads[2])
         marks = threads[3]

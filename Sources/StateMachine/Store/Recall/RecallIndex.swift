@@ -104,7 +104,7 @@ final class RecallIndex: Sendable {
     }
 
     /// Returns a copy-on-write view of the row directory and a model's vectors, so that a long recall never blocks
-    /// apply. Apply copies any chunk of about a thousand rows that it modifies in the meantime.
+    /// apply. Apply copies any chunk of rows that it modifies in the meantime.
     func view(of tag: String? = nil) -> RecallView {
         let (directory, vectors, awaiting) = state.withLock { state -> (RowDirectory, RowVectors?, [Int64]) in
             guard let position = state.modelIndex(of: tag) else { return (state.directory, nil, []) }

@@ -1,9 +1,9 @@
-/// A sparse array indexed by row number, stored in chunks of 1,024 rows. Empty chunks use no memory.
+/// A sparse array indexed by row number, stored in chunks of 256 rows. Empty chunks use no memory.
 ///
 /// It has value semantics with copy-on-write per chunk, so a read can hold a copy cheaply and a writer copies only the
 /// chunks that it changes. A chunk that is not shared must be mutated in place.
 struct RowChunks<Value: RowValue>: Sendable {
-    private static var chunkBits: Int64 { 10 }
+    private static var chunkBits: Int64 { 8 }
     private static var chunkRows: Int { 1 << chunkBits }
 
     private struct Chunk: Sendable {
