@@ -40,6 +40,7 @@ from ratios import paired_ratio  # noqa: E402
 BENCH = Path(__file__).resolve().parent.parent
 BATCH = 500
 TOUCH_SECONDS = 0.1
+KEYLESS = "Mneme, without keys"
 
 # A namespace, a title and a content.
 Memory = tuple[str, str, str]
@@ -184,7 +185,7 @@ class Mneme:
             body = {"agent_id": agent, "grants": [{"in": pattern, "may": [role]}]}
             return str(self.administer(self.nodes[0], "keys", body)["secret"])
 
-        if self.row.has_defaults:
+        if self.row.has_defaults and self.name != KEYLESS:
             self.admin_headers = {"X-API-Key": key("admin", "admin", "**")}
             self.keys = {name: key(name.replace("/", ":"), "write", f"{name}/**") for name in sorted(namespaces)}
 
@@ -412,6 +413,9 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
     def rates(count: int, name: str) -> list[float]:
         return [result.requests / result.seconds for result in results[count, name]]
 
+    def cpu(count: int, name: str) -> list[float]:
+        return [sum(result.server_seconds) / result.requests for result in results[count, name]]
+
     def latency(times: list[float]) -> str:
         if len(times) < 2:
             return "-"
@@ -442,6 +446,9 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
         if name == "Baseline" and name != reference:
             ratio = paired_ratio(rates(count, "Mneme"), rates(count, name))
             print(f"\nMneme's ratio to the baseline with {count} clients is {ratio}.")
+        if name == KEYLESS:
+            ratio = paired_ratio(cpu(count, name), cpu(count, "Mneme"))
+            print(f"\nWithout keys, a request of {count} clients takes {ratio} of the CPU time.")
 
 
 async def compare(name: str, systems: list[System], options: argparse.Namespace) -> None:
@@ -512,7 +519,8 @@ def run_row(name: str, embedder_port: int, options: argparse.Namespace) -> None:
             stack.callback(script, "postgres/cluster", "stop", str(work / "postgres"))
             script("postgres/cluster", "start" if row.servers > 1 else "start-single", str(work / "postgres"))
             systems.append(Postgres(work / "postgres", row, embedder_port))
-        for build, executable in ("Baseline", options.baseline), ("Mneme", MNEME):
+        builds = {"Baseline": options.baseline, "Mneme": MNEME, KEYLESS: MNEME if row.has_defaults else None}
+        for build, executable in builds.items():
             if executable:
                 systems.append(Mneme(build, stack.enter_context(Sandbox(work, executable)), row, embedder_port))
         uvloop.run(compare(name, systems, options))

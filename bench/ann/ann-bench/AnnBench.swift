@@ -1,9 +1,11 @@
+import Embedding
 import Foundation
 
 /// The program behind `bench/ann/run` and `bench/embedding/run`. It embeds texts, and runs Mneme's index or embedder
 /// for the `compare` script of each benchmark.
 ///
 ///     ann-bench embed MODEL-DIRECTORY TEXTS OUTPUT [COUNT]
+///     ann-bench embed-lines MODEL-DIRECTORY
 ///     ann-bench index VECTORS DIMENSION COUNT QUERIES [LINKS CONSTRUCTION-BREADTH]
 ///     ann-bench time-embedding MODEL-DIRECTORY
 ///
@@ -15,6 +17,7 @@ struct AnnBench {
             let arguments = Array(CommandLine.arguments.dropFirst())
             switch arguments.first {
             case "embed": try await EmbedCommand(arguments.dropFirst()).run()
+            case "embed-lines" where arguments.count == 2: try embedLines(modelDirectory: arguments[1])
             case "index": try IndexCommand(arguments.dropFirst()).run()
             case "time-embedding": try TimeEmbeddingCommand(arguments.dropFirst()).run()
             default: throw BenchFailure(usage)
@@ -25,8 +28,17 @@ struct AnnBench {
         }
     }
 
+    /// Answers each line of standard input with its vector as 32-bit floats, for the peer of `remember`.
+    private static func embedLines(modelDirectory: String) throws {
+        let embedder = try TextEmbedder(directory: modelDirectory)
+        while let line = readLine() {
+            try embedder.embed(line).withUnsafeBytes { try FileHandle.standardOutput.write(contentsOf: $0) }
+        }
+    }
+
     static let usage = """
         ann-bench embed MODEL-DIRECTORY TEXTS OUTPUT [COUNT]
+        ann-bench embed-lines MODEL-DIRECTORY
         ann-bench index VECTORS DIMENSION COUNT QUERIES [LINKS CONSTRUCTION-BREADTH]
         ann-bench time-embedding MODEL-DIRECTORY
         """
