@@ -30,6 +30,21 @@ struct RememberDetailsTests {
         #expect(await listed().count == 14)
     }
 
+    @Test func `related memories are found behind those of other users, unless the caller wants none`() async {
+        let own = await remember(201, ",'metadata':{'user':0}", text: "Drinks green tea with milk")
+        for user in 1..<10 { await remember(201, ",'metadata':{'user':\(user)}") }
+        #expect(await remember(201, ",'metadata':{'user':0}")["related"]?.arrayValue?.map { $0["id"] } == [own["id"]])
+        #expect(await remember(200, ",'metadata':{'user':0},'related':false")["related"] == [])
+    }
+
+    @Test(arguments: [0, 10]) func `another spelling is found among texts with the same long words`(count: Int) async {
+        let id = await remember(201, text: "Quarterly invoices require managerial approval by May")["id"]
+        for day in 0..<count {
+            await remember(201, text: "Quarterly invoices require managerial approval \(day)")
+        }
+        #expect(await remember(200, text: "quarterly invoices require managerial approval by may.")["id"] == id)
+    }
+
     @Test func `a correction reuses the same user's memory with its text`() async {
         let old = await remember(201, ",'metadata':{'user':1}")["id"]?.stringValue ?? ""
         await remember(201, ",'metadata':{'user':2}", text: "Drinks coffee")

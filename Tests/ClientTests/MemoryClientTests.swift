@@ -28,6 +28,18 @@ struct MemoryClientTests {
         return receipt
     }
 
+    @Test(arguments: [true, false])
+    func `remember skips the related memories, if the node has that option`(hasOption: Bool) async throws {
+        let node = try ScriptedNode { request in
+            request.body.contains("related") && !hasOption
+                ? .json(400, #"{"error":"unknown field 'related' in the body, so nothing was done"}"#)
+                : .json(201, #"{"created":true,"id":"id-1","related":[]}"#)
+        }
+        defer { node.stop() }
+        #expect(try await client([node.endpoint]).remember(content: "Tea") == .remembered(id: "id-1", isNew: true))
+        #expect(node.requests.map { $0.body.contains(#""related":false"#) } == (hasOption ? [true] : [true, false]))
+    }
+
     @Test func `dead, leaderless and silent nodes are skipped, and all attempts use the same key`() async throws {
         let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader, headers: ["Retry-After: 1"]) }
         let silent = try ScriptedNode { _ in .silence }

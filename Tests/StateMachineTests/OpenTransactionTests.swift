@@ -45,6 +45,17 @@ import Testing
         try expectSameAsReplay()
     }
 
+    @Test func `a remembered text shares the transaction, which only a read of its namespace commits`() throws {
+        try test.raise(to: FeatureLevel.max)
+        try applyLeavingOpen(.remember(RememberCommand(store: storing("a", namespace: "n"), caller: "c", pendingID: "p")))
+        for (namespace, staysOpen) in [("other", true), ("n", false)] {
+            let reach = RecallReach(RecallQuery(context: "", namespace: namespace), readable: nil)
+            let isSeen = try test.store.readIfIdle(within: try #require(reach)) { _ in true } == nil
+            #expect(test.store.hasOpenTransaction)
+            #expect(isSeen != staysOpen)
+        }
+    }
+
     @Test func `vectors commit the transaction that they join`() throws {
         try test.raise(to: FeatureLevel.embeddingModels)
         try applyLeavingOpen(.store(storing("a")))

@@ -47,7 +47,7 @@ enum InProcessCluster {
     /// Runs `body` while the nodes serve, and stops them whether or not it throws.
     /// - Parameter files: The additional models that each node can load.
     static func run(
-        files: (UInt64) -> ModelFiles = { _ in ModelFiles() },
+        files: (UInt64) -> ModelFiles = { _ in ModelFiles() }, embedder: any TextEmbedding = HashingEmbedder(),
         _ body: @escaping @Sendable ([Client.Endpoint]) async throws -> Void
     ) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-freshness-test")
@@ -55,7 +55,7 @@ enum InProcessCluster {
             do { try directory.remove() } catch { Issue.record("cannot remove \(directory.path): \(error)") }
         }
         let layout = try ClusterLayout(nodes: nodes, directory: directory.path, clusterID: "freshness", basePort: nil)
-        let servers = try layout.members.map { try server($0, layout, files($0.id)) }
+        let servers = try layout.members.map { try server($0, layout, files($0.id), embedder) }
         let stops = servers.map { _ in AsyncStream.makeStream(of: Void.self) }
         try await withThrowingTaskGroup(of: Void.self) { group in
             for (server, stop) in zip(servers, stops) {
@@ -80,7 +80,7 @@ enum InProcessCluster {
     }
 
     private static func server(
-        _ member: ClusterLayout.Member, _ layout: ClusterLayout, _ files: ModelFiles
+        _ member: ClusterLayout.Member, _ layout: ClusterLayout, _ files: ModelFiles, _ embedder: any TextEmbedding
     ) throws -> NodeServer {
         let flags = ServeFlags(
             dataDirectory: member.dataDirectory, host: "127.0.0.1", port: member.httpPort, nodeID: member.id,
@@ -93,7 +93,7 @@ enum InProcessCluster {
         configuration.reranker.use = .off
         return NodeServer(
             configuration: configuration, logger: logger,
-            modelFiles: { _ in files }, openEmbedder: { _ in HashingEmbedder() })
+            modelFiles: { _ in files }, openEmbedder: { _ in embedder })
     }
 }
 

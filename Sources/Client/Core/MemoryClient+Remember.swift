@@ -30,25 +30,34 @@ extension MemoryClient {
     public func remember(
         content: String, namespace: String = "global", source: String = "api", idempotencyKey: String? = nil
     ) async throws(ClientError) -> RememberResult {
-        try await rememberWithNotes(
-            content: content, namespace: namespace, source: source, idempotencyKey: idempotencyKey
-        ).result
+        // A caller's key may have been used with an earlier request, whose body a retry must repeat.
+        if idempotencyKey == nil {
+            do {
+                return try await remember(content, in: namespace, source: source, findsRelated: false).result
+            } catch {
+                // Nodes before 0.6.0 refuse the option, and write nothing.
+                guard case .refused(_, 400, let message) = error, message.contains("'related'") else { throw error }
+            }
+        }
+        return try await remember(content, in: namespace, source: source, idempotencyKey: idempotencyKey).result
     }
 
     /// Like `remember`, and also returns the memories that the text may replace.
     public func rememberWithNotes(
         content: String, namespace: String = "global", source: String = "api", idempotencyKey: String? = nil
     ) async throws(ClientError) -> (result: RememberResult, notes: WriteNotes) {
-        try await remember(content, in: namespace, source: source, pins: false, idempotencyKey: idempotencyKey)
+        try await remember(content, in: namespace, source: source, idempotencyKey: idempotencyKey)
     }
 
     package func remember(
-        _ content: String, in namespace: String, source: String, pins: Bool, idempotencyKey: String?
+        _ content: String, in namespace: String, source: String, pins: Bool = false, findsRelated: Bool = true,
+        idempotencyKey: String? = nil
     ) async throws(ClientError) -> (result: RememberResult, notes: WriteNotes) {
         let body: JSONValue = ["content": .string(content), "namespace": .string(namespace), "source": .string(source)]
+        let whole = body.adding("pin", pins ? true : nil).adding("related", findsRelated ? nil : false)
         let answer = try await send(
             ClientRequest(
-                method: "POST", target: "/api/v2/remember", body: body.adding("pin", pins ? true : nil).encoded(),
+                method: "POST", target: "/api/v2/remember", body: whole.encoded(),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         let document = try object(answer)
         if answer.response.status == 202 { return (.queued(QueuedAction(document: document)), WriteNotes(document)) }

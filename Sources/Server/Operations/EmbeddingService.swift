@@ -22,7 +22,7 @@ extension TextEmbedding {
 
 /// Runs an embedding model, on a thread pool or behind an endpoint, with a bounded queue and a cache of recent vectors.
 ///
-/// Writes never wait for this service. The leader embeds memories in the background, and a query that arrives before
+/// No write depends on this service. The leader embeds memories in the background, and a query that arrives before
 /// then computes the missing vectors itself.
 public final class EmbeddingService: Sendable {
     /// The concurrency and cache limits of the service.
@@ -115,6 +115,7 @@ public final class EmbeddingService: Sendable {
         let cache = isQuestion ? questionCache : cache
         switch backend {
         case .local(let embedder, let pool):
+            if let known = cache[text] { return known }
             return await pool.result {
                 cache.vector(of: text) { isQuestion ? embedder.embed(question: $0) : embedder.embed($0) }
             }

@@ -198,6 +198,7 @@ public final class MemoryOperations: Sendable {
     ///   thrown.
     func submit(
         _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment,
+        vectors: TextVectors? = nil,
         mayMissQuorum: Bool = false, commandOptions: CommandOptions = CommandOptions()
     ) async throws(OperationError) -> Committed {
         try caller.authorize(access)
@@ -210,8 +211,7 @@ public final class MemoryOperations: Sendable {
         let (leases, ended) = try await checkLeases(caller)
         var envelope = CommandEnvelope(
             timeNanoseconds: now.nanoseconds, idempotency: commandOptions.isDryRun ? nil : caller.idempotency,
-            command: command,
-            caller: caller.effectiveAgentID)
+            command: command, vectors: vectors, caller: caller.effectiveAgentID)
         // A write under an ended lease is still proposed, so that a retry gets its first outcome.
         envelope.leases = ended.map { [$0] } ?? leases
         envelope.options = try await supportedOptions(commandOptions, caller)

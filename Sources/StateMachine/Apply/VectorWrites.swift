@@ -35,11 +35,10 @@ package struct StoredVectors: Hashable {
 }
 
 extension ApplyContext {
-    /// Reports a new row to the in-memory indexes, and stores its vector if the command has one attached.
+    /// Reports a new row to the in-memory indexes, and stores any vectors that the command has for it.
     func vectorize(newRow row: Int64, _ memory: Memory) throws(StoreError) {
         changes.append(.written(row: row, memory, MetadataFields(metadata: memory.metadata)))
-        guard let vector = attachedVector(memory) else { return }
-        try setVector(row, vector)
+        try storeAttachedVectors(of: memory, row: row)
     }
 
     /// Reports a changed row to the in-memory indexes, and replaces or removes its vectors if its text changed.
@@ -49,11 +48,8 @@ extension ApplyContext {
             return
         }
         try removePassages(row)
-        if let vector = attachedVector(memory) {
-            try setVector(row, vector)
-        } else {
-            try removeVector(row)
-        }
+        if meta.has(.attachedVectorsArePassages) || attachedVectors(of: memory) == nil { try removeVector(row) }
+        try storeAttachedVectors(of: memory, row: row)
     }
 
     /// Reports a removed row to the in-memory indexes, and removes its vectors.
@@ -70,10 +66,21 @@ extension ApplyContext {
         return TextDigest(title: found.memory.title, content: found.memory.content) == text ? found.row : nil
     }
 
-    private func attachedVector(_ memory: Memory) -> StoredVectors? {
-        guard let vectors = entry.vectors, models.acceptsVectors(of: vectors.model) else { return nil }
+    /// Returns the command's vectors for the memory's text, of which there is at least one.
+    private func attachedVectors(of memory: Memory) -> (model: String, vectors: [[UInt8]])? {
+        guard let attached = entry.vectors, models.acceptsVectors(of: attached.model) else { return nil }
         let digest = TextDigest(title: memory.title, content: memory.content)
-        return vectors.entries.first { $0.text == digest }.map { StoredVectors(model: vectors.model, bytes: $0.vector) }
+        let vectors = attached.entries.filter { $0.text == digest }.map(\.vector)
+        return vectors.isEmpty ? nil : (attached.model, vectors)
+    }
+
+    private func storeAttachedVectors(of memory: Memory, row: Int64) throws(StoreError) {
+        guard let (model, vectors) = attachedVectors(of: memory) else { return }
+        guard meta.has(.attachedVectorsArePassages) else {
+            return try setVector(row, StoredVectors(model: model, bytes: vectors[0]))
+        }
+        let passages = vectors.prefix(Passages.vectorsMax).prefix { $0.count == vectors[0].count }
+        try setPassages(row, model: model, PassageVectors(passages.map { $0.withUnsafeBytes(VectorBytes.floats) }))
     }
 
     func setVector(_ row: Int64, _ vector: StoredVectors) throws(StoreError) {

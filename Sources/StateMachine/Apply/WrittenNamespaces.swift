@@ -27,7 +27,7 @@ package struct WrittenNamespaces {
 
     mutating func add(command: Command) {
         switch command {
-        case .store, .update, .touch, .setRegister: break
+        case .store, .remember, .update, .touch, .setRegister: break
         case .governed(let governed):
             if case .store = governed.action { break }
             includesAll = true

@@ -34,7 +34,7 @@ public enum FeatureLevel {
     /// Level 15 corrects how rows from peers and imports are merged. `ApplyRule` lists its rules.
     public static let mergeFixes: UInt16 = 15
     /// Level 16 makes apply read JSON without SQLite, whose results differ between its versions. It also lets apply copy
-    /// the fields that a correction inherits.
+    /// the fields that a correction inherits, and stores the vectors that come with a write as passages.
     public static let portableJSON: UInt16 = 16
     /// The highest level that this build supports.
     public static let max = portableJSON

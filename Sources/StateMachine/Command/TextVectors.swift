@@ -29,7 +29,8 @@ public enum EmbeddedText {
     public static func of(title: String, content: String) -> String { title + " " + content }
 }
 
-/// Vectors of one model for texts that a command may write.
+/// Vectors of one model for texts that a command may write. From feature level 16 on, the entries with the same digest
+/// are the passages of that text, in order.
 public struct TextVectors: Hashable, Sendable {
     /// A vector and the digest of its text.
     public struct Entry: Hashable, Sendable {

@@ -40,6 +40,14 @@ extension Memory {
     fileprivate var hashedDetails: [UInt8]? { FactDetails.hashed(metadata: metadataObject, tags: tags) }
 }
 
+extension RememberCommand {
+    /// The digest that the text has if it is new, and its title needs no number.
+    package var expectedText: TextDigest {
+        let suffix = store.memory(version: 0).hashedDetails.map(FactDetails.titleSuffix) ?? ""
+        return TextDigest(title: store.title + suffix, content: store.content)
+    }
+}
+
 extension ApplyContext {
     /// The numbers that are appended to a title that is in use. The id is appended if those titles are in use too.
     private static let titleNumbers = 2...9

@@ -42,6 +42,9 @@ public struct Passages: Sendable {
             + embedded.dropFirst().map { Self.titled(text($0), title: title) }
     }
 
+    /// The model input for each vector of a memory with a derived title, which only repeats the start of the content.
+    package var textsWithoutFirstTitle: [String] { [content] + embeddedTexts.dropFirst() }
+
     /// The model input for each vector of a text that has no title, which is that of a record.
     package var untitledTexts: [String] { embedded.map(text) }
 

@@ -42,4 +42,7 @@ extension ApplyRule {
     static let importKeepsTitlesApart = mergeFixes
     /// An update of a mined note's title also removes the title that its metadata has.
     static let titleReplacesMinedTitle = mergeFixes
+
+    /// The vectors that a command carries for a text are stored as its passages.
+    static let attachedVectorsArePassages = portableJSON
 }

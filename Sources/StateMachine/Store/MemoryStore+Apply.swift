@@ -158,7 +158,7 @@ extension MemoryStore {
                 entry.command.count <= Self.lightCommandBytesMax || envelope.storesVectors
             else { break }
             switch envelope.command {
-            case .setRegister, .store, .update, .link, .touch, .setPassages: break
+            case .setRegister, .store, .remember, .update, .link, .touch, .setPassages: break
             case .writeRecords(let command): guard !command.hasRanges else { return light }
             case .governed(let command): guard case .store = command.action else { return light }
             default: return light

@@ -63,14 +63,14 @@ struct FleetRankingTests {
                 var records = SetRecordPassagesCommand(model: embedder.model.tag, items: [])
                 for row in node.service.store.takeRowsWithoutVector(limit: 1_000) {
                     let found = try await node.service.read { (reader) throws(StoreError) in
-                        try reader.embeddedTexts(row: row)
+                        try reader.embeddedRow(row)
                     }
-                    guard let (id, texts) = found else { continue }
-                    let vectors = [embedder.embed(texts[0])]
+                    guard let found else { continue }
+                    let vectors = [embedder.embed(found.texts[0])]
                     if let version = VectorRow.recordVersion(row) {
                         records.items.append(.init(version: version, vectors: vectors))
                     } else {
-                        memories.items.append(.init(id: id, text: TextDigest(texts[0]), vectors: vectors))
+                        memories.items.append(.init(id: found.id, text: TextDigest(found.wholeText), vectors: vectors))
                     }
                 }
                 guard !memories.items.isEmpty || !records.items.isEmpty else { continue }

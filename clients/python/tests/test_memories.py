@@ -30,6 +30,13 @@ def test_remember_recall_and_correct(client: Client, name: str) -> None:
         client.recall("deploy", limit=51)
 
 
+def test_remember_can_skip_the_related_memories(client: Client, name: str) -> None:
+    first = client.remember("The salary is 100", namespace=name)
+    assert client.remember("The salary is 200", namespace=name, related=False).related == []
+    assert [each.related for each in client.remember_many(["The salary is 300"], namespace=name, related=False)] == [[]]
+    assert first.id in [memory.id for memory in client.remember("The salary is 400", namespace=name).related]
+
+
 def test_conditions(client: Client, name: str) -> None:
     stored = client.store("Port", "22", namespace=name, tags="ssh", if_absent=True)
     memory = client.get(stored.id)

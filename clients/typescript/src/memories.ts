@@ -17,7 +17,8 @@ const ID_LENGTH = 36;
 const PREFIX_LENGTH_MIN = 6;
 const RECALL_LIMIT_MAX = 50;
 const BATCH_MAX = 1000;
-const REMEMBER = `namespace tags metadata ttlSecs ${WRITE}`;
+const TEXT = `namespace tags metadata ttlSecs ${WRITE}`;
+const REMEMBER = `${TEXT} related`;
 const SCOPE = "namespace subtree filter signal";
 const SEARCH = `${SCOPE} since until limit partial`;
 const AUTHOR_IS_RESERVED = "metadata.agent_id is set by the node; use the client's option agentId, or another name";
@@ -143,7 +144,7 @@ export class Memories {
    * and keeps an earlier expiry. With `patch`, the given fields change as in `update`, and the others stay.
    */
   async store(title: string, content: string, options: StoreOptions = {}): Promise<Stored> {
-    const names = `tier priority confidence patch ifVersion ifAbsent ${REMEMBER}`;
+    const names = `tier priority confidence patch ifVersion ifAbsent ${TEXT}`;
     const { patch, ...given } = fields(options, names);
     if (patch && ("ttl_secs" in given || "if_version" in given || given.if_absent)) {
       throw new TypeError("patch excludes ttlSecs, ifVersion and ifAbsent; use update()");

@@ -73,6 +73,8 @@ export interface Annotations {
 export interface RememberOptions extends WriteOptions, Annotations {
   namespace?: string;
   ttlSecs?: number;
+  /** False skips the search for similar memories, so that the call does not wait for the model. */
+  related?: boolean;
 }
 
 export interface Standing {
@@ -81,7 +83,7 @@ export interface Standing {
   confidence?: number;
 }
 
-export interface StoreOptions extends RememberOptions, Standing, Condition {
+export interface StoreOptions extends Omit<RememberOptions, "related">, Standing, Condition {
   /** Changes only the given fields of an existing memory. It excludes `ttlSecs` and conditions. */
   patch?: boolean;
 }

@@ -148,12 +148,14 @@ extension StoreWorkload {
         return FullImportCommand(MergeRowsCommand(rows: imports(), rule: .newer), extras: rest)
     }
 
-    /// Draws vectors for the texts that `command` stores. Some deliberately belong to a different text or model.
+    /// Draws vectors for the texts that `command` stores. Some deliberately belong to a different text or model. A
+    /// remembered text gets two passages.
     mutating func vectors(for command: Command) -> TextVectors? {
         var stores: [StoreCommand] = []
         switch command {
         case .store(let command): stores = [command]
         case .storeBatch(let commands): stores = commands
+        case .remember(let command): stores = [command.store, command.store]
         case .governed(let command):
             if case .store(let store) = command.action { stores = [store] }
         default: break

@@ -15,19 +15,18 @@ enum RememberRoutes {
 
     private static func remember(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(
-            body: ["content", "namespace", "source", "agent_id", "metadata", "tags", "ttl_secs", "pin"], needsBody: true
-        )
+            body: ["content", "namespace", "source", "agent_id", "metadata", "tags", "ttl_secs", "pin", "related"],
+            needsBody: true)
         let namespace = try fields.optionalText("namespace") ?? "global"
         let (text, caller) = try (fields.requiredText("content"), call.claimant(fields))
-        let metadata = fields.present("metadata") ?? [:]
         let result = try await call.operations.remember(
             text, in: namespace, source: fields.optionalText("source") ?? "api",
-            pins: fields.optionalBool("pin") ?? false, metadata: metadata,
-            tags: fields.texts("tags"), ttlSeconds: fields.optionalInteger64("ttl_secs"), caller)
+            pins: fields.optionalBool("pin") ?? false, metadata: fields.present("metadata") ?? [:],
+            tags: fields.texts("tags"), ttlSeconds: fields.optionalInteger64("ttl_secs"),
+            findsRelated: fields.optionalBool("related") ?? true, caller)
         switch result.value {
         case .done(let memory):
-            let related = await call.operations.related(
-                to: text, storedAs: memory.id, in: namespace, metadata: metadata, caller)
+            let related = memory.related
             let body: JSONValue = [
                 "created": .bool(memory.isNew), "id": .string(memory.id), "namespace": .string(namespace),
                 "related": .array(
@@ -53,6 +52,7 @@ private enum Shapes {
         "tags?": .texts, "pin?": .flag.described("Give it to agents at the start of every conversation."),
         "ttl_secs?": .integer.range(1...Int(Validation.ttlSecondsMax))
             .described("The lifetime from now on, also of a known text. Without it, the memory does not expire."),
+        "related?": .flag.described("False skips the search for related memories, so the response is faster."),
     ]
 
     static let remembered = Shape.object([

@@ -55,11 +55,10 @@ enum ProjectTools {
             let isSeen =
                 project == "global" || (own + "/").hasPrefix(project + "/") || call.personal?.isShared(project) == true
             let warning = "Recall in this project (\(own)) will not find it. To keep it here, omit namespace."
-            let related = await call.operations.related(to: text, storedAs: memory.id, in: project, call.caller)
             let advice =
                 "Related memories. If one is now outdated, call remember with the same text and replaces: its id."
             let warnings = [isSeen ? nil : warning, memory.warning].compactMap { $0 }
-            return joined([answer] + warnings + lines(advice, related, in: project, call), nil)
+            return joined([answer] + warnings + lines(advice, memory.related, in: project, call), nil)
         }
     }
 

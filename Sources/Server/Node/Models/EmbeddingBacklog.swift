@@ -15,8 +15,6 @@ import Store
 /// machine ignores the vector if the row's text differs. `proposeBeforeErasure` keeps that of an erased text out of the
 /// log.
 struct EmbeddingBacklog: Sendable {
-    private typealias Texts = (row: Int64, id: String, texts: [String])
-
     /// The number of texts that one thread embeds per command, which takes a fraction of a second.
     private static let batchSize = 16
     private static let threadCount = min(4, ResourceLimits.coreCount)
@@ -164,14 +162,14 @@ struct EmbeddingBacklog: Sendable {
         var context = ReadContext()
         context.skipsOpenTransaction = true
         var found = try await service.read(context, in: nil) { (reader) throws(StoreError) in
-            var found = [Texts]()
+            var found = [EmbeddedRow]()
             for row in rows {
-                if let (id, texts) = try reader.embeddedTexts(row: row) { found.append((row, id, texts)) }
+                if let embedded = try reader.embeddedRow(row) { found.append(embedded) }
             }
             return found
         }
         let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
-        if !hasPassages { found = found.map { ($0.row, $0.id, Array($0.texts.prefix(1))) } }
+        for index in found.indices where !hasPassages { found[index].texts = Array(found[index].texts.prefix(1)) }
         let tag = embedding.model.tag
         let pace = Self.pace(of: embedding)
         let portions = Self.batches(of: found, size: pace.batchSize)
@@ -218,8 +216,8 @@ struct EmbeddingBacklog: Sendable {
     }
 
     /// Splits memories into batches, keeping all passages of one memory in the same batch.
-    private static func batches(of memories: [Texts], size batchSize: Int) -> [[Texts]] {
-        var portions = [[Texts]]()
+    private static func batches(of memories: [EmbeddedRow], size batchSize: Int) -> [[EmbeddedRow]] {
+        var portions = [[EmbeddedRow]]()
         var count = batchSize
         for memory in memories {
             if count + memory.texts.count > batchSize {
@@ -242,14 +240,14 @@ struct EmbeddingBacklog: Sendable {
 
     /// - Returns: Nothing if the model's endpoint failed.
     private static func compute(
-        _ memories: [Texts], by embedding: EmbeddingService, _ threads: NIOThreadPool
+        _ memories: [EmbeddedRow], by embedding: EmbeddingService, _ threads: NIOThreadPool
     ) async -> [Computed] {
         guard var rest = await embedding.compute(memories.flatMap(\.texts), on: threads)?[...] else { return [] }
         return memories.map { memory in
             defer { rest = rest.dropFirst(memory.texts.count) }
             let found = rest.prefix(memory.texts.count).compactMap(\.self)
             let vectors = found.count == memory.texts.count ? found : RefusedText.marker
-            return Computed(row: memory.row, id: memory.id, text: memory.texts[0], vectors: vectors)
+            return Computed(row: memory.row, id: memory.id, text: memory.wholeText, vectors: vectors)
         }
     }
 

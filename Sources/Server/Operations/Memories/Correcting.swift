@@ -28,7 +28,7 @@ public struct CorrectionInput: Sendable {
         // A filter that found the old memory must find the correction too.
         input.metadata = metadata ?? .object(FactDetails(old).metadata)
         input.signature = signature
-        if let title = title?.nonBlank { input.title = title } else { DerivedTitle.assign(to: &input) }
+        if let title = title?.nonBlank { input.title = title } else { input.deriveTitle() }
         return input
     }
 }
@@ -106,7 +106,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Governed<Correction>> {
         var input = CreateInput()
         input.content = correction.content
-        DerivedTitle.assign(to: &input)
+        input.deriveTitle()
         let (agentID, now) = (try agentID(of: caller), try await synchronizedNow())
         let store = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID, scope: nil, caller)

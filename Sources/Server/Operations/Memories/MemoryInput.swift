@@ -90,6 +90,13 @@ public struct CreateInput: Sendable {
             confidence: confidence, source: source, at: now.text,
             expiresAt: expiry, metadata: object.text)
     }
+
+    /// Sets the title that is derived from the content, and records that in the metadata.
+    mutating func deriveTitle() {
+        let derived = DerivedTitle(of: content)
+        title = derived.text
+        metadata = metadata.adding(MetadataKey.derivedTitle, .string(derived.hash))
+    }
 }
 
 /// The fields to change in a memory. Nil fields are left unchanged.

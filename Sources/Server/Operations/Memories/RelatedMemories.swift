@@ -3,63 +3,107 @@
 import JSON
 
 extension MemoryOperations {
+    /// One model's vectors of a text, one for each passage.
+    typealias EmbeddedPassages = (model: String, vectors: [[Float]])
+
     private static let relatedMax = 3
-    private static let relatedCandidates = 20
+    /// The limits of the first search, and of a second one if too few of its hits qualify.
+    private static let relatedLimits = [5, 20]
     private static let relatedRelevanceMin = 0.25
     private static let copyRelevanceMin = 0.75
-    private static let relatedQueryLength = 600
-    /// The longest that a finished write waits for its related memories.
-    private static let relatedMillisecondsMax = 1_500
+    /// The longest that a write waits for its vectors, and then for its related memories.
+    private static let waitMillisecondsMax = 1_500
+
+    /// Embeds a text that is about to be remembered. The search for related memories finds the result in the cache.
+    /// - Returns: Nil if there is no model, or if it fails or is slow.
+    func embedBeforeWriting(_ input: CreateInput, _ caller: Caller) async -> EmbeddedPassages? {
+        guard let embedding else { return nil }
+        let texts = Passages(title: input.title, content: input.content).textsWithoutFirstTitle
+        let found = await withTimeLimit(of: caller) { deadline in
+            await embedding.embedOnDemand(texts, until: deadline)
+        }
+        let vectors = texts.compactMap { found?[$0] }
+        return vectors.count == texts.count ? (embedding.model.tag, vectors) : nil
+    }
 
     /// Returns the current memories of a project that are nearest to a text which was just stored as `id`.
-    /// - Parameter metadata: That of the text.
-    public func related(
-        to text: String, storedAs id: String, in namespace: String, metadata: JSONValue = [:], _ caller: Caller
-    ) async -> [Memory] {
-        let details = FactDetails(metadata: metadata.objectValue ?? JSONObject(), tags: [])
-        return await nearest(to: text, details, in: namespace, atLeast: Self.relatedRelevanceMin, except: id, caller)
+    /// - Parameter isEmbedded: If false, only words are compared, so that the writer does not wait for the model again.
+    func related(to input: CreateInput, storedAs id: String, isEmbedded: Bool, _ caller: Caller) async -> [Memory] {
+        var query = Self.query(for: input.content, in: input.namespace, atLeast: Self.relatedRelevanceMin, caller)
+        if !isEmbedded { query.ranking = .keyword }
+        let details = FactDetails(metadata: input.metadata.objectValue ?? JSONObject(), tags: [])
+        return await nearest(query, details, except: id, caller)
     }
 
     /// Returns the current memories that say nearly the same as one that was just corrected by `id`.
     func copies(of old: Memory, correctedBy id: String, _ caller: Caller) async -> [Memory] {
-        await nearest(
-            to: old.content, FactDetails(old), in: old.namespace, atLeast: Self.copyRelevanceMin, except: id, caller)
+        let query = Self.query(for: old.content, in: old.namespace, atLeast: Self.copyRelevanceMin, caller)
+        return await nearest(query, FactDetails(old), except: id, caller)
     }
 
     /// Runs a recall that only adds to another answer, and so never fails or forwards the request.
     /// - Returns: The current hits, or none if the caller may not read, or the model or a shard is slow.
     public func supplementaryHits(_ query: RecallQuery, _ caller: Caller) async -> [RecallHit] {
+        await withTimeLimit(of: caller) { _ in try await self.availableHits(query, caller) }?.filter(\.isCurrentFact)
+            ?? []
+    }
+
+    /// Recalls from the shards that answer.
+    private func availableHits(_ query: RecallQuery, _ caller: Caller) async throws(OperationError) -> [RecallHit] {
         var reader = caller.afterBarrier
-        (reader.routing.acceptsPartial, reader.routing.missingShards) = (true, MissingShards())
-        let patience = Duration.milliseconds(caller.milliseconds(atMost: 2 * Self.relatedMillisecondsMax)) / 2
+        reader.routing.acceptsPartial = true
+        reader.routing.missingShards = MissingShards()
+        return try await recall(query, touches: false, reranks: false, reader).value.hits
+    }
+
+    /// Runs optional work for at most half of the time that the caller has left.
+    /// - Returns: Nil if the work fails or takes longer.
+    private func withTimeLimit<Value: Sendable>(
+        of caller: Caller, _ work: @escaping @Sendable (_ deadline: ContinuousClock.Instant) async throws -> Value
+    ) async -> Value? {
+        let deadline =
+            ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 2 * Self.waitMillisecondsMax)) / 2
         // A task group would wait for the model, which cannot be cancelled.
-        let (results, result) = AsyncStream<[RecallHit]>.makeStream()
-        let search = Task { [reader] in
+        let (results, result) = AsyncStream<Value>.makeStream()
+        let worker = Task {
             defer { result.finish() }
-            result.yield(try await recall(query, touches: false, reranks: false, reader).value.hits)
+            result.yield(try await work(deadline))
         }
         let timer = Task {
-            try await Task.sleep(for: patience)
+            try await Task.sleep(until: deadline)
             result.finish()
         }
-        defer { for task in [search, timer] { task.cancel() } }
-        return await results.first { _ in true }?.filter(\.isCurrentFact) ?? []
+        defer { for task in [worker, timer] { task.cancel() } }
+        return await results.first { _ in true }
+    }
+
+    private static func query(
+        for text: String, in namespace: String, atLeast relevance: Double, _ caller: Caller
+    ) -> RecallQuery {
+        var query = RecallQuery(context: text, namespace: namespace, asAgent: caller.asAgent)
+        query.reach = .project
+        query.minScore = relevance
+        query.isMemoryText = true
+        return query
     }
 
     /// Leaves out the memories whose metadata contradicts, because they may be about another user.
     private func nearest(
-        to text: String, _ details: FactDetails, in namespace: String, atLeast relevance: Double, except id: String,
-        _ caller: Caller
+        _ query: RecallQuery, _ details: FactDetails, except id: String, _ caller: Caller
     ) async -> [Memory] {
-        var query = RecallQuery(
-            context: String(text.prefix(Self.relatedQueryLength)), namespace: namespace, limit: Self.relatedCandidates,
-            asAgent: caller.asAgent)
-        (query.reach, query.minScore) = (.project, relevance)
-        // The other parts of the score favour what was stored just before the text.
-        return await supplementaryHits(query, caller)
-            .filter { $0.memory.id != id && !details.contradicts(FactDetails($0.memory)) }
-            .sorted { $0.parts.words + $0.parts.meaning > $1.parts.words + $1.parts.meaning }
-            .prefix(Self.relatedMax).map(\.memory)
+        let found = await withTimeLimit(of: caller) { _ in
+            var query = query
+            var others: [Memory] = []
+            for limit in Self.relatedLimits {
+                query.limit = limit
+                let hits = try await self.availableHits(query, caller)
+                others = hits.filter(\.isCurrentFact).map(\.memory)
+                others.removeAll { $0.id == id || details.contradicts(FactDetails($0)) }
+                if others.count >= Self.relatedMax || hits.count < limit { break }
+            }
+            return Array(others.prefix(Self.relatedMax))
+        }
+        return found ?? []
     }
 }
 

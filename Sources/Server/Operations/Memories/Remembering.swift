@@ -2,16 +2,28 @@
 
 import JSON
 
+/// The memory that has a remembered text, and what its writer should know.
+public struct Remembered: Sendable {
+    public var id: String
+    public var isNew: Bool
+    /// Similar current memories, which the text may replace.
+    public var related: [Memory] = []
+    public var warning: String?
+}
+
 extension MemoryOperations {
     /// The cost of a list of current memories grows with its offset.
     private static let currentOffsetMax = 10_000
 
     /// Stores a text. It replaces no other text, and the same text, metadata and tags again give the same memory.
-    /// - Parameter pins: Whether the memory gets the highest priority, so that lists begin with it.
+    /// - Parameters:
+    ///   - pins: Whether the memory gets the highest priority, so that lists begin with it.
+    ///   - findsRelated: Whether to search for similar memories. That needs the text's vectors, so the command carries
+    ///     them, and the leader need not compute them again.
     public func remember(
         _ text: String, in namespace: String, source: String, pins: Bool = false, metadata: JSONValue = [:],
-        tags: [String] = [], ttlSeconds: Int64? = nil, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Governed<(id: String, isNew: Bool, warning: String?)>> {
+        tags: [String] = [], ttlSeconds: Int64? = nil, findsRelated: Bool = true, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<Remembered>> {
         var input = CreateInput()
         input.content = Self.withoutBlankEnds(text)
         try check(Validation.content(input.content) ?? Validation.metadata(metadata))
@@ -31,8 +43,10 @@ extension MemoryOperations {
             input.content = try await storedSpelling(of: input, in: namespace, caller)
         }
         let isRespelled = input.content != Self.withoutBlankEnds(text)
-        DerivedTitle.assign(to: &input)
+        input.deriveTitle()
         (input.namespace, input.source, input.tier) = (namespace, source, .long)
+        let findsRelated = findsRelated && caller.permissions.contains(.read)
+        let embedded = findsRelated ? await embedBeforeWriting(input, caller) : nil
         let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))
         try check(input.validationError(at: now))
         if let named = metadata[MetadataKey.author], named != .string(agentID) {
@@ -42,20 +56,33 @@ extension MemoryOperations {
             id: freshID(), at: now, timeToLive: TimeToLive(), agentID: agentID, scope: nil, caller)
         var commandOptions = CommandOptions()
         commandOptions.explicitExpiryIDs = input.hasExplicitExpiry && !isRespelled ? [store.id] : []
+        let command = RememberCommand(store: store, caller: agentID, pendingID: freshID())
         let committed = try await submit(
-            .remember(RememberCommand(store: store, caller: agentID, pendingID: freshID())), caller, at: now,
+            .remember(command), caller, at: now, vectors: attachment(embedded, to: command),
             commandOptions: commandOptions)
-        let memory: (id: String, isNew: Bool)
+        var memory: Remembered
         switch committed.outcome {
-        case .stored(let id, _, let isNew): memory = (id, isNew)
-        case .promoted(let id): memory = (id, false)
+        case .stored(let id, _, let isNew): memory = Remembered(id: id, isNew: isNew)
+        case .promoted(let id): memory = Remembered(id: id, isNew: false)
         default: return try pendingResult(committed, .store)
         }
         var warnings = TextWarnings.all(for: text, storedAs: store.content, id: memory.id)
         if !memory.isNew, let expiry = store.expiresAt {
             warnings += await lifetimeWarnings(of: memory.id, requested: expiry, caller)
         }
-        return committed.with(.done((memory.id, memory.isNew, warnings.joined(separator: " ").nonEmpty)))
+        memory.warning = warnings.joined(separator: " ").nonEmpty
+        if findsRelated {
+            memory.related = await related(to: input, storedAs: memory.id, isEmbedded: embedded != nil, caller)
+        }
+        return committed.with(.done(memory))
+    }
+
+    /// Returns nil below feature level 16, where apply would keep only the first passage of a long text.
+    private func attachment(_ embedded: EmbeddedPassages?, to command: RememberCommand) -> TextVectors? {
+        guard let embedded, service.featureLevel() >= FeatureLevel.portableJSON else { return nil }
+        let text = command.expectedText
+        return TextVectors(
+            model: embedded.model, entries: embedded.vectors.map { .init(text: text, vector: VectorBytes.bytes($0)) })
     }
 
     /// Says if a known text has kept a longer lifetime than the requested one, or has lost it.

@@ -163,7 +163,8 @@ extension MemoryOperations {
         var query = requested
         query.isMultilingual = embedding?.isMultilingual ?? false
         query.isModelEnglish = hasEnglishModel
-        query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
+        let isQuestion = query.isMemoryText != true
+        query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context, isQuestion: isQuestion)
         if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {
             query.vector = Self.blend(question, recent)
         }

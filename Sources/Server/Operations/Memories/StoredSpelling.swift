@@ -6,6 +6,8 @@ import JSON
 extension MemoryOperations {
     private static let respelledBytesMax = 1_000
     private static let spellingCandidates = 50
+    private static let spellingWordsMax = 4
+    private static let fewCandidates = 4
 
     /// Returns the text as a current memory with the same details spells it, or else unchanged.
     /// - Parameter id: A memory to ignore, whose spelling is being corrected.
@@ -15,17 +17,41 @@ extension MemoryOperations {
         let text = input.content
         let details = FactDetails(metadata: input.metadata.objectValue ?? JSONObject(), tags: input.tags)
         guard text.utf8.count <= Self.respelledBytesMax, caller.permissions.contains(.read) else { return text }
-        let key = Self.spellingKey(text)
-        let search = SearchQuery(text: key, namespace: namespace, limit: Self.spellingCandidates)
-        return try await query("search", caller) { (reader, now) throws(StoreError) in
+        // Writes to other namespaces need no commit for this read.
+        var scope = RecallQuery(context: text, namespace: namespace)
+        scope.reach = .exact
+        let reach = RecallReach(scope, readable: caller.readableNamespaces)
+        let stamp = try await barrier(caller.consistency, caller)
+        let now = now().text
+        return try await read("spelling", caller, after: stamp, reach: reach) { (reader) throws(StoreError) in
+            let candidates = try Self.memories(withWordsOf: text, in: namespace, reader, now: now)
+            guard !candidates.isEmpty else { return text }
+            let key = Self.spellingKey(text)
             var spellings: [String] = []
-            for memory in try reader.search(search, now: now.text)
+            for memory in candidates
             where memory.id != id && Self.spellingKey(memory.content) == key && FactDetails(memory) == details {
                 guard DerivedTitle(of: memory.content).matches(memory.title) else { continue }
-                if try reader.successors(of: memory, now: now.text).isEmpty { spellings.append(memory.content) }
+                if try reader.successors(of: memory, now: now).isEmpty { spellings.append(memory.content) }
             }
             return spellings.first { $0 == text } ?? spellings.first ?? text
         }.value
+    }
+
+    /// Returns the memories that may have all words of a text. Each word adds to the cost of a search, so the longest
+    /// ones are tried first, which few memories share.
+    private static func memories(
+        withWordsOf text: String, in namespace: String, _ reader: StoreReader, now: String
+    ) throws(StoreError) -> [Memory] {
+        let words = text.utf8.split(separator: UInt8(ascii: " ")).filter { $0.allSatisfy(ASCII.isLetter) }
+        if words.count > spellingWordsMax {
+            let longest = words.sorted { $0.count > $1.count }.prefix(spellingWordsMax)
+            let query = longest.map { String(decoding: $0, as: UTF8.self).lowercased() }.joined(separator: " ")
+            let found = try reader.search(
+                SearchQuery(text: query, namespace: namespace, limit: fewCandidates), now: now)
+            if found.count < fewCandidates { return found }
+        }
+        let search = SearchQuery(text: spellingKey(text), namespace: namespace, limit: spellingCandidates)
+        return try reader.search(search, now: now)
     }
 
     /// Punctuation after a space or a slash is kept, because it is part of a command, as in `git add .`.

@@ -69,7 +69,7 @@ extension StoreReader {
     func verifiedWithBonus(
         _ candidates: [RecallCandidate], _ query: RecallQuery, _ view: RecallView, now: String
     ) throws(StoreError) -> VerifiedHits {
-        guard query.ranking == .default, query.limit > 0, try mayGetBonus(candidates, query) else {
+        guard query.hasBonuses, query.limit > 0, try mayGetBonus(candidates, query) else {
             return try verified(candidates, query, now: now)
         }
         var wide = query

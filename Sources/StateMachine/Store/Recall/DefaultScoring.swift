@@ -68,7 +68,7 @@ struct DefaultScoring {
     ) throws(StoreError) -> [RecallCandidate] {
         var order = candidates.indices.map { SortKey(candidates[$0], at: $0) }
         order.sort()
-        let leading = Array(order.prefix(query.ranking == .default ? Bounds.neighboured : 0))
+        let leading = Array(order.prefix(query.hasBonuses ? Bounds.neighboured : 0))
         var isIncluded = [Bool](repeating: true, count: candidates.count)
         isIncluded += repeatElement(false, count: 2 * Bounds.neighbourDistance * leading.count)
         for (place, match) in leading.enumerated() {

@@ -27,7 +27,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
-        case wantsLaterFacts, isPrompt, isModelEnglish, shared
+        case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, shared
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -80,6 +80,10 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var wantsLaterFacts: Bool?
     /// Whether `context` is a user's prompt and not a question, which changes how relevance is rated.
     public var isPrompt: Bool?
+    /// Whether `context` is the text of a memory. It is then embedded as one, and only words and meaning are compared.
+    public var isMemoryText: Bool?
+    /// Whether a hit may gain from its neighbours, its time and its place in a conversation.
+    var hasBonuses: Bool { ranking == .default && isMemoryText != true }
     /// Whether the model that produced `vector` is known to read only English.
     public var isModelEnglish: Bool?
     /// Whether much of `context` is outside the Latin script.

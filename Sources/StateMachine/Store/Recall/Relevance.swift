@@ -17,6 +17,8 @@ struct Relevance {
     private static let noTopic = 0.25
     /// A question with no more terms than this is taken as keywords, even if they look like function words.
     private static let keywordTermsMax = 2
+    private static let stopWords = Set(
+        RecallTerms.stopWords.map { IntegerKey(Array($0.utf8).withUnsafeBytes(TokenSequence.hash)) })
 
     /// Words of the query.
     private struct Words {
@@ -47,21 +49,15 @@ struct Relevance {
         words = Words(countsTopics ? TopicWords.terms(of: query.context, segmenter) : all, segmenter)
     }
 
-    /// Returns the hits with `parts.relevance` set. A reply is as relevant as its question, whose words it rarely
-    /// repeats.
-    func rated(_ hits: [RecallHit]) -> [RecallHit] {
-        let own = hits.map(value)
-        let indexByID = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
-        return zip(hits, own).map { hit, value in
-            var (hit, value) = (hit, value)
-            if let turn = hit.follows.flatMap({ indexByID[$0] }),
-                ConversationTurns.isLikelyReply(hit.memory, to: hits[turn].memory)
-            {
-                value = max(value, own[turn])
-            }
-            hit.parts.relevance = (value * 1_000).rounded() / 1_000
-            return hit
+    /// Returns the relevance of one of the hits. A reply is as relevant as its question, whose words it rarely repeats.
+    func value(of hit: RecallHit, among hits: [RecallHit]) -> Double {
+        var value = self.value(of: hit)
+        if let id = hit.follows, let turn = hits.first(where: { $0.memory.id == id }),
+            ConversationTurns.isLikelyReply(hit.memory, to: turn.memory)
+        {
+            value = max(value, self.value(of: turn))
         }
+        return (value * 1_000).rounded() / 1_000
     }
 
     /// Combines meaning, words and time like independent probabilities.
@@ -93,9 +89,20 @@ struct Relevance {
         func share(of count: Int) -> Double { min(1, Double(shared) / Double(max(1, count))) }
         if hasCosine { return Self.allWords * share(of: words.count) * share(of: words.count) }
         // The share is that of the shorter text, so that a long prompt can find a short memory.
-        let own = Set(segmenter.words(of: String(text.prefix(Self.countedLength))))
-            .count { !RecallTerms.stopWords.contains(String(decoding: $0, as: UTF8.self)) }
-        return Self.allWordsAlone * share(of: min(words.count, own))
+        return Self.allWordsAlone * share(of: min(words.count, contentWordCount(of: text)))
+    }
+
+    /// Counts the distinct words of a text's beginning, without stop words.
+    private func contentWordCount(of text: String) -> Int {
+        var start = text.utf8.count <= Self.countedLength ? text : String(text.prefix(Self.countedLength))
+        var found = Set<IntegerKey>(minimumCapacity: start.utf8.count / 4)
+        _ = start.withUTF8 { bytes in
+            segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: .query) { word, _ in
+                found.insert(IntegerKey(TokenSequence.hash(word)))
+                return 0
+            }
+        }
+        return found.count { !Self.stopWords.contains($0) }
     }
 }
 
@@ -115,20 +122,25 @@ extension StoreReader {
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var wide = query
         wide.limit = max(query.limit, Self.relevantCandidatesMin)
-        wide.wantsSequence = true
+        wide.wantsSequence = query.isMemoryText != true
         while true {
             let found = try defaultHits(wide, view, now: now)
-            let relevant = relevance.rated(found).filter { ($0.parts.relevance ?? 0) >= minScore }
             var kept: [RecallHit] = []
+            var droppedCount = 0
             var successors = Set<String>()
-            for hit in relevant {
-                let current = try chains.chain(after: hit.memory).last
-                if let current, !successors.insert(current.id).inserted { continue }
-                kept.append(hit)
+            for var hit in found where kept.count < query.limit {
+                let value = relevance.value(of: hit, among: found)
+                guard value >= minScore else { continue }
+                hit.parts.relevance = value
+                if let current = try chains.chain(after: hit.memory).last, !successors.insert(current.id).inserted {
+                    droppedCount += 1
+                } else {
+                    kept.append(hit)
+                }
             }
-            let needed = query.limit + relevant.count - kept.count
+            let needed = query.limit + droppedCount
             if found.count >= needed || found.count < wide.limit || wide.limit >= Self.relevantCandidatesMax {
-                return Array(kept.prefix(query.limit))
+                return kept
             }
             wide.limit = min(2 * needed, Self.relevantCandidatesMax)
         }

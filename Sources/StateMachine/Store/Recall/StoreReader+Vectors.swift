@@ -1,16 +1,31 @@
+/// What a model embeds for a memory or a record.
+public struct EmbeddedRow: Sendable {
+    public var row: Int64
+    /// The id of the memory, which is empty for a record.
+    public var id = ""
+    /// The memory's title and content, whose digest lets apply ignore the vectors of a text that has changed.
+    public var wholeText = ""
+    /// The model input for each vector.
+    public var texts: [String]
+}
+
 /// Vector queries: the texts to embed for a row, and the nearest memory to a vector.
 ///
 /// These queries never compute an embedding.
 extension StoreReader {
-    /// Returns the model input for each vector of a `VectorRow`, or nil if its text is gone.
-    /// - Returns: also the id of the memory, which is empty for a record.
-    public func embeddedTexts(row: Int64) throws(StoreError) -> (id: String, texts: [String])? {
+    /// Returns what to embed for a `VectorRow`, or nil if its text is gone.
+    public func embeddedRow(_ row: Int64) throws(StoreError) -> EmbeddedRow? {
         if let version = VectorRow.recordVersion(row) {
-            return try database.recordText(version).map { ("", Passages(title: "", content: $0).untitledTexts) }
+            return try database.recordText(version).map {
+                EmbeddedRow(row: row, texts: Passages(title: "", content: $0).untitledTexts)
+            }
         }
-        return try database.row("SELECT id, title, content FROM memories WHERE row = ?1", [.integer(row)]) {
-            ($0.text(0), Passages(title: $0.text(1), content: $0.text(2)).embeddedTexts)
-        }
+        guard let memory = try memoryIfPresent(row: row) else { return nil }
+        let passages = Passages(title: memory.title, content: memory.content)
+        let isDerived = DerivedTitle.isRecorded(memory.title, in: memory.metadataObject)
+        return EmbeddedRow(
+            row: row, id: memory.id, wholeText: EmbeddedText.of(title: memory.title, content: memory.content),
+            texts: isDerived ? passages.textsWithoutFirstTitle : passages.embeddedTexts)
     }
 
     /// Returns all row numbers, read from a covering index.
@@ -77,7 +92,7 @@ extension StoreReader {
         for row in rows {
             // Use the text in this snapshot, which the result will show. A vector of the row's earlier text would be
             // wrong.
-            guard let texts = try embeddedTexts(row: row)?.texts.prefix(1 + laterLeft) else { continue }
+            guard let texts = try embeddedRow(row)?.texts.prefix(1 + laterLeft) else { continue }
             laterLeft -= texts.count - 1
             first += texts.prefix(1).filter { late.vectors[$0] == nil }
             later += texts.dropFirst().filter { late.vectors[$0] == nil }

@@ -247,23 +247,25 @@ class Memories:
         metadata: Mapping[str, Any] | None = None,
         tags: Tags | None = None,
         ttl_secs: int | None = None,
+        related: bool = True,
         idempotency_key: str | None = None,
     ) -> Remembered:
         """Stores a text, and replaces no other. The same text, metadata and tags again give the same memory.
 
         The latest call sets the lifetime: `ttl_secs` from now, or else no expiry. `remember_many` takes a list.
+        `related=False` skips the search for similar memories, so that the call does not wait for the model.
         """
         author = await self._other_author(metadata)
         own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
         body = _fields(
             content=content, namespace=namespace, metadata=own or None, tags=text_list(tags) or None,
-            ttl_secs=whole(ttl_secs),
+            ttl_secs=whole(ttl_secs), related=None if related else False,
         )  # fmt: skip
         fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
         _warn_if_dropped(author, fields)
-        related = _Related()
-        related.extend(map(_memory, fields.get("related", [])))
-        return Remembered(fields["id"], fields["namespace"], fields["created"], related, fields.get("warning"))
+        similar = _Related()
+        similar.extend(map(_memory, fields.get("related", [])))
+        return Remembered(fields["id"], fields["namespace"], fields["created"], similar, fields.get("warning"))
 
     @checked
     async def remember_many(
@@ -274,6 +276,7 @@ class Memories:
         metadata: Mapping[str, Any] | None = None,
         tags: Tags | None = None,
         ttl_secs: int | None = None,
+        related: bool = True,
         idempotency_key: str | None = None,
     ) -> RememberedList:
         """Remembers texts or chat messages in order, each as one memory. A message's role and name become metadata.
@@ -290,7 +293,7 @@ class Memories:
             for text, speaker in filter(None, messages):
                 result = await self.remember(
                     text, namespace=namespace, metadata={**speaker, **(metadata or {})}, tags=tags, ttl_secs=ttl_secs,
-                    idempotency_key=next(keys),
+                    related=related, idempotency_key=next(keys),
                 )  # fmt: skip
                 results.append(result)
         return results

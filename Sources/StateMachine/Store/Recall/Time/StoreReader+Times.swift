@@ -29,7 +29,7 @@ extension StoreReader {
 
     /// - Returns: nil if the query does not refer to a time, or its ranking ignores time.
     func timeConstraint(_ query: RecallQuery, now: String) -> TimeConstraint? {
-        guard query.ranking == .default, let packed = SortableTime.pack(now) else { return nil }
+        guard query.hasBonuses, let packed = SortableTime.pack(now) else { return nil }
         return TimeConstraint(
             query.context, today: SortableTime.day(of: packed, utcOffsetMinutes: query.utcOffsetMinutes))
     }

@@ -25,23 +25,18 @@ public struct DerivedTitle: Sendable {
     }
 
     /// Whether this is the title that the memory was given for its first text, and not one that was set since.
-    static func isRecorded(_ title: String, in metadata: JSONObject) -> Bool {
+    package static func isRecorded(_ title: String, in metadata: JSONObject) -> Bool {
         guard let hash = metadata[MetadataKey.derivedTitle]?.stringValue else { return false }
+        // Most titles have no further suffix, and regular expressions are slow.
+        if title.hasSuffix(" #" + hash) || DerivedTitle(of: title).hash == hash { return true }
         let unnumbered = title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
         let bare = unnumbered.replacing(/\s#[0-9a-f]{12}$/, with: "")
         return unnumbered.hasSuffix(" #" + hash) || bare.hasSuffix(" #" + hash)
-            || [title, unnumbered, bare].contains { DerivedTitle(of: $0).hash == hash }
-    }
-
-    /// Gives a new memory the title of its content, and records that in its metadata.
-    static func assign(to input: inout CreateInput) {
-        let title = DerivedTitle(of: input.content)
-        input.title = title.text
-        input.metadata = input.metadata.adding(MetadataKey.derivedTitle, .string(title.hash))
+            || [unnumbered, bare].contains { DerivedTitle(of: $0).hash == hash }
     }
 
     /// Whether `title` is this title, possibly with a suffix that makes it unique.
-    func matches(_ title: String) -> Bool {
+    package func matches(_ title: String) -> Bool {
         guard title.hasPrefix(text) else { return false }
         let suffix = title.dropFirst(text.count)
         return suffix.isEmpty || suffix.wholeMatch(of: /(?: #[0-9a-f]{12})?\+*(?: \((?:\d|[0-9a-f-]{36})\))?/) != nil
