@@ -6,26 +6,40 @@ import CVectorKernels
 /// Construction depends only on integer scores and slot order, so the same vectors in the same order give the same
 /// graph on every machine. Links have a single writer: only one thread may build an index at a time.
 struct GraphBuilder {
+    /// What a slot has become.
+    enum Insertion {
+        /// It is in the graph, which now has this entry point.
+        case node(entry: GraphEntry)
+        /// It was left out, because this node has the same vector.
+        case copy(of: Int)
+    }
+
+    /// Codes differ slightly in length, so a slot's best score may not be that of its copy.
+    private static let copyCandidates = 4
+
     let storage: SlotStorage
     let kernels: VectorKernels
     let scratch: SearchScratch
 
-    /// Links a new slot into the graph.
-    /// - Returns: the graph's entry point after the insertion.
-    func insert(slot: Int, entry: GraphEntry?) -> GraphEntry {
+    /// Links a new slot into the graph, unless it is a copy.
+    func insert(slot: Int, entry: GraphEntry?) -> Insertion {
         let level = Int(storage.levels[slot])
         let own = GraphEntry(slot: UInt32(slot), level: level)
-        guard let entry else { return own }
+        guard let entry else { return .node(entry: own) }
         scratch.querySum = kernels.queryOfCode(storage.code(slot), storage.dimension, scratch.query)
         let walk = GraphWalk(storage: storage, kernels: kernels, scratch: scratch, limit: slot)
         var pool = scratch.emptyPool(limit: storage.parameters.constructionBreadth)
         _ = pool.insert(walk.descend(from: entry, to: min(level, entry.level)))
-        for layer in stride(from: min(level, entry.level), through: 0, by: -1) {
+        let chosen = (0...min(level, entry.level)).reversed().map { layer in
             pool.clearExpandedFlags()
             walk.search(layer: layer, pool: &pool)
-            connect(slot, with: neighbours(among: pool), layer: layer)
+            return (layer: layer, neighbours: neighbours(among: pool))
         }
-        return level > entry.level ? own : entry
+        for index in 0..<min(pool.count, Self.copyCandidates) where storage.areCopies(slot, Int(pool[index].slot)) {
+            return .copy(of: Int(pool[index].slot))
+        }
+        for (layer, neighbours) in chosen { connect(slot, with: neighbours, layer: layer) }
+        return .node(entry: level > entry.level ? own : entry)
     }
 
     /// Chooses new neighbours for a slot that is in the graph.

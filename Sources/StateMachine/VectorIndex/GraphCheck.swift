@@ -12,6 +12,12 @@ struct GraphCheck {
         for slot in 0..<header.linked {
             for layer in 0...Int(storage.levels[slot]) { try checkList(slot, layer: layer) }
         }
+        for slot in 0..<header.count {
+            let next = storage.nextCopies[slot]
+            guard next == .max || (Int(next) > slot && Int(next) < header.linked) else {
+                throw .damaged("slot \(slot) has an invalid copy")
+            }
+        }
         // Insertion relies on unlinked slots having empty link lists.
         for slot in header.linked..<header.count {
             guard storage.list(slot, layer: 0).allSatisfy({ $0 == UInt32.max }) else {

@@ -37,9 +37,24 @@ struct GraphRemoval {
         for (slot, neighbours) in repairs { builder.connect(slot, with: neighbours, layer: layer) }
     }
 
-    /// Returns a remaining slot of the highest layer.
-    func remainingEntry() -> GraphEntry? {
-        let top = (0..<linked).lazy.filter { !removed.contains($0) }.max { storage.levels[$0] < storage.levels[$1] }
+    /// Takes the removed slots out of the lists of copies. The first remaining copy of a removed node becomes a node of
+    /// layer 0. Its only link is to the removed one, so `run` gives it neighbours.
+    /// - Returns: a remaining node for the entry point, from the highest layer.
+    func shortenCopyLists() -> GraphEntry? {
+        let copies = storage.copies(below: linked)
+        var successor: Int?
+        for node in 0..<linked where storage.nextCopies[node] != .max && !copies.contains(node) {
+            let all = Array(storage.withCopies(node, below: linked))
+            let kept = all.filter { !removed.contains($0) }
+            if let first = kept.first, first != node {
+                builder.connect(first, with: [UInt32(node)], layer: 0)
+                successor = first
+            }
+            storage.listAsCopies(kept)
+            for slot in all where removed.contains(slot) { storage.listAsCopies([slot]) }
+        }
+        let nodes = (0..<linked).lazy.filter { !removed.contains($0) && !copies.contains($0) }
+        let top = nodes.max { storage.levels[$0] < storage.levels[$1] } ?? successor
         return top.map { GraphEntry(slot: UInt32($0), level: Int(storage.levels[$0])) }
     }
 
@@ -77,12 +92,12 @@ extension VectorIndex {
     public func clearDiscardedSlots() throws(VectorIndexError) {
         guard hasUnclearedSlots else { return }
         try linker.withLock { (linker) throws(VectorIndexError) in
-            try clearDiscardedSlots(linker, registry.withLock { tombstones($0) })
+            try clearDiscardedSlots(&linker, registry.withLock { tombstones($0) })
         }
     }
 
     /// - Parameter tombstones: those of the state that will be written, in which a slot that was removed later is live.
-    func clearDiscardedSlots(_ linker: Linker, _ tombstones: Tombstones) throws(VectorIndexError) {
+    func clearDiscardedSlots(_ linker: inout Linker, _ tombstones: Tombstones) throws(VectorIndexError) {
         guard registry.withLock({ $0.clearedDiscards }) < tombstones.discards else { return }
         let discarded = tombstones.flags.indices.filter { tombstones.flags[$0] != 0 }
         if !discarded.isEmpty, let old = GraphEntry(word: entry.load(ordering: .relaxed)) {
@@ -91,7 +106,8 @@ extension VectorIndex {
             let linked = linkedCount.load(ordering: .relaxed)
             let builder = GraphBuilder(storage: storage, kernels: kernels, scratch: linker.scratch)
             let removal = GraphRemoval(builder: builder, removed: removed, linked: linked)
-            entry.store((removal.remainingEntry() ?? old).word, ordering: .releasing)
+            linker.lastCopies = [:]
+            entry.store((removal.shortenCopyLists() ?? old).word, ordering: .releasing)
             for layer in 0...old.level { removal.run(layer: layer) }
         }
         let zero = [Float](repeating: 0, count: parameters.dimension)

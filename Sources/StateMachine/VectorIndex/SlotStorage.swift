@@ -20,6 +20,7 @@ final class SlotStorage: @unchecked Sendable {
     let quantizer: Quantizer
     private let codeMemory: ReservedMemory
     private let linkMemory: ReservedMemory
+    private let copyMemory: ReservedMemory
     private let keyMemory: ReservedMemory
     private let levelMemory: ReservedMemory
     private let tombstoneMemory: ReservedMemory
@@ -28,6 +29,8 @@ final class SlotStorage: @unchecked Sendable {
 
     let codes: UnsafeMutablePointer<UInt8>
     let links: UnsafeMutablePointer<UInt32>
+    /// The next slot in each slot's list of copies, or `UInt32.max`. It changes like a link. See `CopyLists.swift`.
+    let nextCopies: UnsafeMutablePointer<UInt32>
     let vectors: FullVectors
     let keys: UnsafeMutablePointer<Int64>
     let levels: UnsafeMutablePointer<UInt8>
@@ -46,6 +49,7 @@ final class SlotStorage: @unchecked Sendable {
         let slots = parameters.slotsMax
         codeMemory = try ReservedMemory(bytes: slots * parameters.dimension)
         linkMemory = try ReservedMemory(bytes: slots * parameters.baseLinks * 4)
+        copyMemory = try ReservedMemory(bytes: slots * 4)
         vectors = try FullVectors(parameters)
         keyMemory = try ReservedMemory(bytes: slots * 8)
         levelMemory = try ReservedMemory(bytes: slots)
@@ -56,6 +60,7 @@ final class SlotStorage: @unchecked Sendable {
         upperLinkMemory = try ReservedMemory(bytes: (slots * 2 + 64) * parameters.links * 4)
         codes = codeMemory.base.assumingMemoryBound(to: UInt8.self)
         links = linkMemory.base.assumingMemoryBound(to: UInt32.self)
+        nextCopies = copyMemory.base.assumingMemoryBound(to: UInt32.self)
         keys = keyMemory.base.assumingMemoryBound(to: Int64.self)
         levels = levelMemory.base.assumingMemoryBound(to: UInt8.self)
         tombstones = tombstoneMemory.base.assumingMemoryBound(to: UInt8.self)
@@ -68,6 +73,7 @@ final class SlotStorage: @unchecked Sendable {
         guard count <= parameters.slotsMax else { throw .full(slots: parameters.slotsMax) }
         try codeMemory.grow(to: count * dimension)
         try linkMemory.grow(to: count * parameters.baseLinks * 4)
+        try copyMemory.grow(to: count * 4)
         try vectors.grow(slots: count)
         try keyMemory.grow(to: count * 8)
         try levelMemory.grow(to: count)

@@ -185,19 +185,22 @@ extension VectorIndex {
         // The graph is tiny, or `GraphRemoval` has just taken the start out of it.
         guard pool.isFull || view.mode == .walk else { return false }
         if let passes {
+            func anyCopyPasses(_ node: Int) -> Bool {
+                storage.withCopies(node, below: view.linked).contains(where: passes)
+            }
             let hasSeenAll = !pool.isFull
-            pool.keep(where: { passes(Int($0.slot)) })
+            pool.keep(where: { anyCopyPasses(Int($0.slot)) })
             if !hasSeenAll && pool.count < max(wanted, breadth / 2) {
                 pool = scratch.emptyPool(limit: breadth)
                 let scoresMax = view.mode == .walk ? Int.max : Int(scanCost / Cost.walkedSlot)
-                guard walk.searchFiltered(from: start, pool: &pool, scoresMax: scoresMax, passes: passes),
+                guard walk.searchFiltered(from: start, pool: &pool, scoresMax: scoresMax, passes: anyCopyPasses),
                     pool.count > 0
                 else {
                     return false
                 }
             }
         }
-        best.take(pool)
+        best.take(pool, of: walk, where: passes ?? { _ in true })
         return true
     }
 
@@ -228,10 +231,15 @@ extension VectorIndex {
 }
 
 extension CandidatePool {
-    /// Inserts the best candidates of a pool that a graph search filled.
-    mutating func take(_ other: CandidatePool) {
-        for index in 0..<other.count {
-            guard insert(other[index].unexpanded) != nil else { return }
+    /// Inserts those of the best nodes of a graph search, and of their copies, that pass.
+    mutating func take(_ nodes: CandidatePool, of walk: GraphWalk, where passes: (Int) -> Bool) {
+        for index in 0..<nodes.count {
+            let node = nodes[index].unexpanded
+            guard node.word > threshold else { return }
+            for slot in walk.storage.withCopies(Int(node.slot), below: walk.limit) where passes(slot) {
+                let score = slot == node.slot ? node.score : walk.score(UInt32(slot))
+                _ = insert(Candidate(score: score, slot: UInt32(slot)))
+            }
         }
     }
 }

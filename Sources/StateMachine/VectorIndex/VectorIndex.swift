@@ -28,6 +28,8 @@ public final class VectorIndex: Sendable {
 
     struct Linker {
         let scratch: SearchScratch
+        /// The last slot in the lists of copies of some nodes, which spares an insertion the walk through them.
+        var lastCopies: [Int: Int] = [:]
     }
 
     public let parameters: VectorIndexParameters
@@ -94,6 +96,7 @@ public final class VectorIndex: Sendable {
         storage.levels[slot] = UInt8(SlotStorage.level(key: key, links: parameters.links))
         storage.tombstones[slot] = 0
         storage.list(slot, layer: 0).update(repeating: UInt32.max)
+        storage.nextCopies[slot] = .max
         count.store(slot + 1, ordering: .releasing)
         // Publish the new vector before removing the old one, so that a concurrent search may see both but never
         // neither.
@@ -137,9 +140,15 @@ public final class VectorIndex: Sendable {
             guard slot < appended, linkPauses.load(ordering: .sequentiallyConsistent) == 0 else { break }
             try reserveUpperLists(slot)
             let old = GraphEntry(word: entry.load(ordering: .relaxed))
-            let new = if let old, isDiscarded(slot) { old } else { builder.insert(slot: slot, entry: old) }
+            var new = old
+            if old == nil || !isDiscarded(slot) {
+                switch builder.insert(slot: slot, entry: old) {
+                case .node(let entry): new = entry
+                case .copy(let node): linker.add(copy: slot, of: node, storage)
+                }
+            }
             linkedCount.store(slot + 1, ordering: .releasing)
-            if new != old { entry.store(new.word, ordering: .releasing) }
+            if let new, new != old { entry.store(new.word, ordering: .releasing) }
             done += 1
         }
         return done
@@ -220,7 +229,7 @@ public final class VectorIndex: Sendable {
         return MemoryReport(
             slots: slots,
             codes: slots * parameters.dimension,
-            links: slots * parameters.baseLinks * 4,
+            links: slots * (parameters.baseLinks + 1) * 4,
             upperLinks: upperLists * parameters.links * 4 + slots * 4,
             vectors: (slots - stored) * parameters.dimension * 4,
             // A dictionary is at most three quarters full. Each bucket takes 12 bytes for the key and slot, plus one

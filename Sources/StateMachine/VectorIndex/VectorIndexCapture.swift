@@ -50,7 +50,7 @@ public final class VectorIndexCapture: Sendable {
     /// serialized.
     public func write(to path: String) throws(VectorIndexError) {
         try index.linker.withLock { (linker) throws(VectorIndexError) in
-            try index.clearDiscardedSlots(linker, tombstones)
+            try index.clearDiscardedSlots(&linker, tombstones)
             try index.storeVectors(beside: path)
             try index.storage.vectors.file?.sync()
             let temporary = path + ".new"
@@ -115,6 +115,7 @@ extension SlotStorage {
         case .links: UnsafeMutableRawPointer(links)
         case .codes: UnsafeMutableRawPointer(codes)
         case .checksums: UnsafeMutableRawPointer(vectors.checksums)
+        case .nextCopies: UnsafeMutableRawPointer(nextCopies)
         }
     }
 }

@@ -8,7 +8,7 @@ import Glibc
 /// the rows.
 public enum VectorIndexFile {
     static let magic: UInt64 = 0x3158_4956_454D_454E  // "NEMEVIX1" as little-endian bytes
-    static let version: UInt32 = 2
+    static let version: UInt32 = 3
     static let alignment = 65_536
     static let headerBytes = 512
 
@@ -22,6 +22,7 @@ public enum VectorIndexFile {
         case links
         case codes
         case checksums
+        case nextCopies
     }
 
     struct SectionExtent: Equatable {
@@ -45,7 +46,7 @@ public enum VectorIndexFile {
             switch section {
             case .keys: count * 8
             case .levels, .tombstones: count
-            case .upperStarts, .checksums: count * 4
+            case .upperStarts, .checksums, .nextCopies: count * 4
             case .upperLinks: upperLists * parameters.links * 4
             case .links: count * parameters.baseLinks * 4
             case .codes: count * parameters.dimension

@@ -63,7 +63,7 @@ public struct MemoryReport: Sendable, Equatable {
     public var slots: Int
     /// The quantized vectors (one byte per component), which graph searches and scans read.
     public var codes: Int
-    /// The bytes of the links in layer 0.
+    /// The bytes of the links in layer 0, and of the lists of copies.
     public var links: Int
     /// The bytes of the links in the upper layers.
     public var upperLinks: Int
