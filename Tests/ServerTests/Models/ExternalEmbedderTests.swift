@@ -115,6 +115,20 @@ import Version
         }
     }
 
+    @Test func `after a refusal, batches stay smaller for a while`() {
+        var batches = BatchSizing(dimension: 384)
+        var refusalCount = 0
+        for _ in 0..<100 {
+            if batches.size > 40 {
+                batches.failed()
+                refusalCount += 1
+            } else {
+                batches.succeeded(count: batches.size, in: .milliseconds(10))
+            }
+        }
+        #expect(refusalCount == 2)
+    }
+
     @Test func `the endpoint is checked at the start and after a failure, by a named client`() async throws {
         try await StandInEndpoint.run { standIn, url in
             standIn.change { $0.poisonStatus = 429 }

@@ -25,7 +25,10 @@ struct BatchSizing {
     }
 
     /// A limit on tokens per minute can be lower than one large batch.
-    mutating func failed() { shrink(from: size) }
+    mutating func failed() {
+        shrink(from: size)
+        limit = (size, Self.limitedBatchCount)
+    }
 
     /// Notes that a batch of two or more texts failed, although its halves succeeded.
     mutating func wasTooLarge(count: Int) {
