@@ -35,6 +35,24 @@ import Testing
         #expect(try Self.hits(chatter: 30, other: Self.answer, ranking: .vector)[10].memory.id == "other")
     }
 
+    @Test(arguments: [(0.0, true, "sea", 0.25), (3, true, "sea", 0.5), (0, false, "sea", 0.5), (0, true, "море", 0.5)])
+    func `words weigh less among unlike rows, if the model reads the query`(
+        common: Float, isModelEnglish: Bool, word: String, weight: Double
+    ) throws {
+        let test = try DefaultRecallTests.store()
+        let rows = (0..<24).map { number in
+            var vector: [Float] = [common, 0, 0, 0]
+            vector[1 + number % 3] = number % 2 == 0 ? 1 : -1
+            return DefaultRecallTests.storing(storing("m\(number)", content: number == 0 ? word : "hill"), vector)
+        }
+        try test.apply(rows)
+        var query = RecallQuery(context: word)
+        query.vector = Self.question
+        query.isModelEnglish = isModelEnglish
+        let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
+        #expect(hits.first { $0.memory.id == "m0" }?.parts.words == weight)
+    }
+
     @Test func `no correction is applied with too few neighbours, and filtered rows do not count`() throws {
         let few = try Self.hits(chatter: CentroidCorrection.neighboursMin - 2, other: Self.answer)
         let hidden = try Self.hits(chatter: 30, in: "elsewhere", other: Self.answer)

@@ -27,6 +27,9 @@ struct CentroidCorrection: Codable {
     /// The median of the neighbours' cosine similarities to the query.
     private let medianCosine: Double
 
+    /// About the mean cosine similarity between the neighbours.
+    var likeness: Double { length * length }
+
     /// - Parameters:
     ///   - nearest: the query's nearest rows, in descending order of similarity.
     ///   - isMultilingual: whether the embedding model is multilingual.

@@ -10,6 +10,11 @@ extension StoreReader {
     enum Weights {
         /// The weight of the cosine similarity. The lexical score gets the remainder.
         static let semantic = 0.5
+        /// The semantic weight among rows of a given likeness. The more alike they are, as the turns of a conversation,
+        /// the less their vectors tell them apart. It was measured only for English with the built-in English models.
+        static func semantic(atLikeness likeness: Double) -> Double {
+            min(0.75, max(semantic, 1.125 - 1.25 * likeness))
+        }
         /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
         /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
         static let semanticForNonEnglish = 0.75
@@ -111,12 +116,15 @@ extension StoreReader {
                 query, view, filter, wanted: wanted, rareOnesSuffice: rareWordsSuffice, near: nearest?.map(\.row) ?? [],
                 downweighted: downweighted)
         let background = (query.ranking == .default ? neighbours ?? [] : []).prefix(Bounds.pool)
+        let centroid =
+            basis.map(\.centroid) ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual)
         var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
-        if query.vector != nil, query.ranking == .vector { blend.semanticWeight = 1 }
-        var scoring = DefaultScoring(
-            query, view, filter, blend: blend,
-            centroid: basis.map(\.centroid)
-                ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual))
+        if query.vector != nil, query.ranking == .vector {
+            blend.semanticWeight = 1
+        } else if query.vector != nil, let centroid, query.isModelEnglish == true, !query.isInOtherScript {
+            blend.semanticWeight = Weights.semantic(atLikeness: centroid.likeness)
+        }
+        var scoring = DefaultScoring(query, view, filter, blend: blend, centroid: centroid)
         for hit in nearest ?? [] { scoring.add(hit.row, textRank: words.ranks[hit.row], cosine: hit.cosine) }
         if query.vector != nil { view.prefetchVectors(of: words.ranks.keys) }
         for (row, rank) in words.ranks { scoring.add(row, textRank: rank) }
