@@ -6,7 +6,7 @@ struct RecallMode: Hashable, Sendable {
     /// The value of the request's `ranking` field, with two exceptions. `settings` leaves the ranking and the reranker to
     /// the node, and `rerank` sends the default ranking and requires the reranker. All others disable the reranker.
     var ranking: String
-    static let usual = ["settings", "keyword", "vector", "compat", "default"]
+    static let usual = ["rerank", "keyword", "vector", "compat", "default"]
     var usesNodeSettings: Bool { ranking == "settings" }
     var reranks: Bool { ranking == "rerank" }
 }

@@ -12,7 +12,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Tests/Integration"
 from processes import Node, Sandbox as Sandbox, until  # noqa: E402
 
 MODELS = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-MODES: dict[str, dict[str, bool]] = {"`rerank=false`": {"rerank": False}, "default settings": {}}
+MODES: dict[str, dict[str, bool]] = {"default settings": {}, "`rerank=true`": {"rerank": True}}
 
 
 class MnemeStore:

@@ -8,7 +8,7 @@ struct RerankFlags: ParsableArguments {
     @Option(
         help: """
             When to rerank: on (where it helps, unless a recall sets rerank=false), request (only if it sets \
-            rerank=true) or off. (default: $MNEME_RERANK, else on if the reranker is downloaded)
+            rerank=true) or off. (default: $MNEME_RERANK, else on with any flag below, else request)
             """)
     var rerank: String?
     @Option(help: "Name or directory of the reranker. (default: the one downloaded by `mneme model fetch`)")

@@ -22,8 +22,8 @@ extension TextReranking {
 public final class RerankingService: Sendable {
     /// The defaults and limits of reranking.
     public struct Options: Hashable, Sendable {
-        /// Whether recalls are reranked when the request does not specify it.
-        public var isDefault = true
+        /// Whether recalls are reranked when the request does not specify it, or nil if the operator has not said.
+        public var isDefault: Bool? = true
         /// Whether to skip reranking by default when the embedding model is multilingual and the reranker is
         /// English-only. The reranker would undo that model's matches in other languages.
         public var yieldsToMultilingual = false

@@ -88,7 +88,8 @@ enum ProjectTools {
             return joined(lines.isEmpty ? [nothingRelevant] : lines, languageHint)
         }
         let found = try await call.operations.recall(
-            query, touches: false, reranks: call.arguments["rerank"]?.boolValue, call.caller
+            query, touches: false, reranks: call.arguments["rerank"]?.boolValue,
+            prefersReranking: call.prefersReranking, call.caller
         ).value
         let current = found.hits.filter(\.isCurrentFact)
         // A caller with a threshold of its own gets nothing else.

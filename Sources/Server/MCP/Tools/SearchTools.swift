@@ -35,7 +35,7 @@ enum SearchTools {
         if call.featureTier == .keyword { query.ranking = .keyword }
         let found = try await call.operations.recall(
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
-            reranks: call.bool("rerank"), call.claimant
+            reranks: call.bool("rerank"), prefersReranking: call.prefersReranking, call.claimant
         ).value
         let standards = try await call.operations.standards(afterRecallIn: query.namespace, call.caller)
         let hits = found.hits.filter { hit in !standards.contains { $0.id == hit.memory.id } }

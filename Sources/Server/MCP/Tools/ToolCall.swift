@@ -23,6 +23,8 @@ struct ToolCall: Sendable {
         guard let named = name("namespace"), named != project else { return personal?.shared }
         return personal?.shared.filter { $0.hasPrefix(named + "/") }
     }
+    /// v0.6.3 reranks in this tier.
+    var prefersReranking: Bool { featureTier == .autonomous }
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }
     var tier: Tier? { self.tier("tier") }

@@ -20,8 +20,7 @@ public struct RerankerChoice: Hashable, Sendable {
         case off
     }
 
-    /// If nil, `$MNEME_RERANK` decides, and the default is `on` if a model is installed. `on` and `request` require a
-    /// model.
+    /// If nil, `$MNEME_RERANK` decides. `on` and `request` require a model.
     public var use: Use?
     /// A directory or the name of a known reranker. Nil loads every reranker that `mneme model fetch` has installed.
     public var directory: String?
@@ -33,6 +32,12 @@ public struct RerankerChoice: Hashable, Sendable {
         // Under load, half of the cores stay free for requests.
         options.threads = min(4, max(1, cores / 2))
         options.helperThreads = min(4, cores) - 1
+    }
+
+    /// Whether a recall that does not say is reranked. An operator who has configured the reranker wants that.
+    func isDefault(for use: Use?) -> Bool? {
+        if let use { return use == .on }
+        return directory != nil || options.candidates != nil || !options.isOptional ? true : nil
     }
 
     /// - Parameter hasEmbedder: Whether the node has an embedding model, or the files of one that its cluster may
@@ -59,11 +64,11 @@ public struct RerankerChoice: Hashable, Sendable {
             return nil
         }
         var options = options
-        options.isDefault = requested != .request
+        options.isDefault = isDefault(for: requested)
         options.yieldsToMultilingual = requested == nil
         let multilingual = rerankers.first(where: \.isMultilingual)
         let mayBeMultilingual = KnownModel.embedders.contains { $0.isMultilingual && folders.installed($0) != nil }
-        if requested == nil, multilingual == nil, mayBeMultilingual {
+        if requested == nil, options.isDefault == true, multilingual == nil, mayBeMultilingual {
             logger.info(
                 """
                 the installed reranker supports only English, so it runs only on request while the multilingual \

@@ -90,8 +90,12 @@ public struct RecallResponse: Sendable {
 
 extension MemoryOperations {
     /// Returns how to rerank this query, or nil if it is not reranked.
-    /// - Parameter requested: The request's `rerank` option. Nil uses the node's default.
-    func rerankingPlan(for query: RecallQuery, requested: Bool?) throws(OperationError) -> RerankingPlan? {
+    /// - Parameters:
+    ///   - requested: The request's `rerank` option. Nil uses the node's setting.
+    ///   - isPreferred: Whether to rerank if the node has no setting either.
+    func rerankingPlan(
+        for query: RecallQuery, requested: Bool?, isPreferred: Bool
+    ) throws(OperationError) -> RerankingPlan? {
         if requested == true, query.ranking == .compat {
             throw .invalid("rerank cannot be combined with ranking=compat")
         }
@@ -99,7 +103,8 @@ extension MemoryOperations {
         let isLanguageSupported =
             reranking.multilingualName != nil
             || (Self.mayBeEnglish(query.context) && !(hasMultilingualModel && reranking.options.yieldsToMultilingual))
-        return requested ?? (reranking.options.isDefault && query.ranking == .default && isLanguageSupported)
+        let isDefault = reranking.options.isDefault ?? isPreferred
+        return requested ?? (isDefault && query.ranking == .default && isLanguageSupported)
             ? RerankingPlan(reranking, isRequested: requested == true) : nil
     }
 

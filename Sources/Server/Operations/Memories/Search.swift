@@ -75,9 +75,11 @@ extension MemoryOperations {
     ///   - touches: Whether to count the recall as an access of each hit. That update is proposed asynchronously and
     ///     never delays the response.
     ///   - recentContext: Recent conversation text. Its vector is blended into the query vector.
-    ///   - reranks: Whether to rerank the best candidates, if a reranker is loaded. Nil uses the node's default.
+    ///   - reranks: Whether to rerank the best candidates, if a reranker is loaded. Nil uses the node's setting.
+    ///   - prefersReranking: Whether to rerank if neither the request nor the node has a setting.
     public func recall(
-        _ requested: RecallQuery, touches: Bool, recentContext: String? = nil, reranks: Bool? = nil, _ caller: Caller
+        _ requested: RecallQuery, touches: Bool, recentContext: String? = nil, reranks: Bool? = nil,
+        prefersReranking: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<RecallResponse> {
         try caller.authorize(.read)
         if Validation.isBlank(requested.context) { throw .invalid("context is required") }
@@ -104,7 +106,7 @@ extension MemoryOperations {
         let reranker = reranking
         reranker?.beginRecall()
         defer { reranker?.endRecall() }
-        let plan = try rerankingPlan(for: query, requested: reranks)
+        let plan = try rerankingPlan(for: query, requested: reranks, isPreferred: prefersReranking)
         let wide = plan?.candidateQuery(for: query) ?? query
         let (found, skipped) = try await withModel { (embedding) throws(OperationError) in
             try await candidates(wide, recentContext: recentContext, by: embedding, caller)
