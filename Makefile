@@ -353,9 +353,10 @@ bench-index: index ## measure mneme-index: first copy, lag under load and vector
 failover: build ## kill the leader under load 20 times and measure the time until the next write
 	@$(RELEASE) drill kill-leader --repetitions 20 $(ARGUMENTS)
 
-eval: build model ## measure recall quality in a month, on generated questions and, without ARGUMENTS, beside other stores
+eval: build model ## measure recall quality in a month, on technical texts, on generated questions and, without ARGUMENTS, beside other stores
 	$(BUILD) mneme-eval
 	@bench/month/replay $(RELEASE)
+	@bench/rankings/compare $(RELEASE)
 	@.build/release/mneme-eval --serve $(RELEASE) --shards 8 $(ARGUMENTS)
 	@$(if $(ARGUMENTS),:,bench/locomo/run $(RELEASE))
 
