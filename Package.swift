@@ -84,7 +84,7 @@ let stateMachine: [Target] = [
         dependencies: ["CPageChecksums", "CSQLite", "JSON", "MnemeCrypto", "TextFormats", "VectorIndex"],
         path: "Sources/StateMachine", exclude: ["CPageChecksums", "CVectorKernels", "Store", "VectorIndex"]),
     .target(
-        name: "Store",
+        name: "MnemeStore",
         dependencies: ["CPageChecksums", "CSQLite", "Failpoint", "JSON", "StateMachine", "TextFormats", "VectorIndex"],
         path: "Sources/StateMachine/Store"),
 ]
@@ -111,14 +111,14 @@ let client: [Target] = [
 
 /// One running node: its interfaces, operations and background jobs.
 let server: [Target] = [
-    .target(name: "RaftAdapter", dependencies: ["Raft", "Store"], path: "Sources/Server/RaftAdapter"),
-    .target(name: "Service", dependencies: ["RaftCore", "Retry", "Store"], path: "Sources/Server/Service"),
+    .target(name: "RaftAdapter", dependencies: ["Raft", "MnemeStore"], path: "Sources/Server/RaftAdapter"),
+    .target(name: "Service", dependencies: ["RaftCore", "Retry", "MnemeStore"], path: "Sources/Server/Service"),
     .target(name: "Gossip", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Gossip"),
     .target(
         name: "Operations",
         dependencies: [
             "BackupFormat", "Embedding", "Gossip", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Retry", "Service",
-            "Store", "TextFormats", "Version", logging, nioCore, nioPosix,
+            "MnemeStore", "TextFormats", "Version", logging, nioCore, nioPosix,
         ],
         path: "Sources/Server/Operations"),
     .target(name: "APICodec", dependencies: ["HTTPServer", "JSON", "Operations"], path: "Sources/Server/APICodec"),
@@ -138,14 +138,14 @@ let server: [Target] = [
     .target(
         name: "Federation",
         dependencies: [
-            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Retry", "Service", "Store",
+            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Retry", "Service", "MnemeStore",
             "TextFormats", "TLS", logging, nioCore,
         ], path: "Sources/Server/Federation"),
     .target(name: "Fleet", dependencies: ["MnemeHTTPClient", "Operations", nioCore], path: "Sources/Server/Fleet"),
     .target(
         name: "Webhooks",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Retry", "Service", "Store", "TLS", logging, nioCore,
+            "JSON", "MnemeHTTPClient", "Operations", "Retry", "Service", "MnemeStore", "TLS", logging, nioCore,
             nioPosix,
         ], path: "Sources/Server/Webhooks"),
     .target(
@@ -153,7 +153,7 @@ let server: [Target] = [
         dependencies: [
             "API", "BackupFormat", "CAffinity", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
             "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Retry", "Service",
-            "Store",
+            "MnemeStore",
             "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
@@ -225,7 +225,7 @@ let commandLine: [Target] = [
     .target(
         name: "Drills", dependencies: ["Client", "ClusterTools", "JSON", "Posix", "Randomness", nioCore, nioPosix],
         path: "Sources/CLI/Drills"),
-    .target(name: "Benchmarks", dependencies: ["RaftCore", "Store"], path: "Sources/CLI/Benchmarks"),
+    .target(name: "Benchmarks", dependencies: ["RaftCore", "MnemeStore"], path: "Sources/CLI/Benchmarks"),
     .executableTarget(
         name: "mneme",
         dependencies: [
@@ -233,7 +233,7 @@ let commandLine: [Target] = [
             "Failpoint", "Federation", "Import", "JSON", "LegacyCLI", "LegacySync", "MCP", "MCPRelay", "Mining",
             "MnemeCrypto",
             "ModelHub", "Operations", "PersonalNode", "Posix", "Projects", "Raft", "RaftCore", "RaftTCP", "Retry",
-            "Server", "Store", "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser,
+            "Server", "MnemeStore", "StoreAccess", "TextFormats", "TLS", "Version", "WebConsole", argumentParser,
             logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants, linkerSettings: allocator),
     .target(
@@ -260,26 +260,26 @@ let faultInjection: [Target] = [
         name: "GossipSimulation", dependencies: ["Gossip", "RaftCore", "StateMachine"],
         path: "jepsen-like/Simulator/Gossip"),
     .target(
-        name: "StoreSimulation", dependencies: ["CSQLite", "JSON", "Raft", "RaftAdapter", "Simulator", "Store"],
+        name: "StoreSimulation", dependencies: ["CSQLite", "JSON", "Raft", "RaftAdapter", "Simulator", "MnemeStore"],
         path: "jepsen-like/Simulator/Store"),
     .target(
         name: "MeshSimulator",
         dependencies: [
             "API", "Federation", "HistoryCheckers", "HTTPServer", "JSON", "LegacyPeer", "LocalStore", "MnemeHTTPClient",
-            "Operations", "RaftCore", "Service", "Store", nioCore,
+            "Operations", "RaftCore", "Service", "MnemeStore", nioCore,
         ], path: "jepsen-like/MeshSimulator"),
     .target(
         name: "FleetSimulator",
         dependencies: [
             "API", "HTTPServer", "JSON", "LocalStore", "Operations", "RaftCore", "Service", "SimulationCheckers",
-            "Store",
+            "MnemeStore",
         ], path: "jepsen-like/FleetSimulator"),
-    .target(name: "LocalStore", dependencies: ["Service", "Store"], path: "jepsen-like/LocalStore"),
+    .target(name: "LocalStore", dependencies: ["Service", "MnemeStore"], path: "jepsen-like/LocalStore"),
     .target(name: "ModelChecker", dependencies: ["RaftCore"], path: "jepsen-like/ModelChecker", swiftSettings: mutants),
     .target(
         name: "Fuzzers",
         dependencies: [
-            "API", "HTTPServer", "JSON", "LocalStore", "Operations", "Raft", "Randomness", "Service", "Store",
+            "API", "HTTPServer", "JSON", "LocalStore", "Operations", "Raft", "Randomness", "Service", "MnemeStore",
             "StoreSimulation",
         ], path: "jepsen-like/Fuzzers"),
     .target(
@@ -309,7 +309,7 @@ let faultInjection: [Target] = [
         name: "mneme-sim",
         dependencies: [
             "Combinations", "FleetSimulator", "Fuzzers", "GossipSimulation", "MeshSimulator", "ModelChecker", "Raft",
-            "RaftCore", "Simulator", "Store", "StoreSimulation", argumentParser,
+            "RaftCore", "Simulator", "MnemeStore", "StoreSimulation", argumentParser,
         ], path: "jepsen-like/Tools/mneme-sim", swiftSettings: mutants),
     .executableTarget(
         name: "mneme-former-peer", dependencies: ["LegacyPeer", argumentParser],
@@ -332,7 +332,8 @@ let tests: [Target] = [
         name: "TestSupport",
         dependencies: [
             "API", "Client", "ClusterTools", "HTTPServer", "JSON", "LocalStore", "MCP", "MnemeCrypto", "Operations",
-            "Posix", "Raft", "Randomness", "Server", "Service", "StateMachine", "Store", "Webhooks", logging, nioCore,
+            "Posix", "Raft", "Randomness", "Server", "Service", "StateMachine", "MnemeStore", "Webhooks", logging,
+            nioCore,
             nioPosix,
         ]),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "GossipSimulation", "StateMachine"]),
@@ -340,7 +341,7 @@ let tests: [Target] = [
         name: "APITests",
         dependencies: [
             "API", "Client", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Raft", "Server", "Service",
-            "StateMachine", "Store", "TestSupport", "TextFormats", "Webhooks", logging,
+            "StateMachine", "MnemeStore", "TestSupport", "TextFormats", "Webhooks", logging,
         ]),
     .testTarget(
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
@@ -363,7 +364,8 @@ let tests: [Target] = [
     .testTarget(
         name: "FederationTests",
         dependencies: [
-            "Federation", "HTTPServer", "JSON", "LegacyPeer", "LegacySync", "MnemeHTTPClient", "Operations", "Store",
+            "Federation", "HTTPServer", "JSON", "LegacyPeer", "LegacySync", "MnemeHTTPClient", "Operations",
+            "MnemeStore",
             "TestSupport", "TLS", logging, nioCore, nioPosix,
         ]),
     .testTarget(name: "FleetTests", dependencies: ["Fleet", "HTTPServer", "Operations", "TestSupport", nioPosix]),
@@ -396,9 +398,9 @@ let tests: [Target] = [
     .testTarget(
         name: "ModelHubTests",
         dependencies: [
-            "ClusterTools", "Embedding", "ModelHub", "Posix", "RaftCore", "Store", "TestSupport", "TextFormats",
+            "ClusterTools", "Embedding", "ModelHub", "Posix", "RaftCore", "MnemeStore", "TestSupport", "TextFormats",
         ]),
-    .testTarget(name: "OperationsTests", dependencies: ["Operations", "Retry", "Store"]),
+    .testTarget(name: "OperationsTests", dependencies: ["Operations", "Retry", "MnemeStore"]),
     .testTarget(name: "PersonalNodeTests", dependencies: ["Client", "HTTPServer", "PersonalNode", "TestSupport"]),
     .testTarget(name: "RaftCoreTests", dependencies: ["InvariantCheckers", "RaftCore"], exclude: ["Dialogues"]),
     .testTarget(
@@ -414,7 +416,7 @@ let tests: [Target] = [
             "API", "CAffinity", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON",
             "MnemeHTTPClient",
             "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Randomness", "Server", "Service", "StateMachine",
-            "Store",
+            "MnemeStore",
             "TestSupport", "Version", logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
@@ -422,12 +424,12 @@ let tests: [Target] = [
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
     .testTarget(
         name: "StateMachineTests",
-        dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "Store", "VectorIndex"],
+        dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "MnemeStore", "VectorIndex"],
         exclude: ["Releases/Logs"]),
     .testTarget(
         name: "StoreSimulationTests",
         dependencies: [
-            "FleetSimulator", "JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine", "Store",
+            "FleetSimulator", "JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine", "MnemeStore",
             "StoreSimulation",
         ],
         exclude: ["Fixtures"]),
@@ -439,7 +441,7 @@ let tests: [Target] = [
     .testTarget(
         name: "WebhooksTests",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "Store", "TestCertificates",
+            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "MnemeStore", "TestCertificates",
             "TestSupport", "TLS",
             "Webhooks", nioCore, nioHTTP, nioPosix,
         ]),
@@ -476,7 +478,7 @@ let package = Package(
 // exports.
 let reexports: KeyValuePairs = [
     "MnemeClient": "Client", "MnemeClient": "JSON", "Client": "MnemeHTTPClient", "Raft": "RaftCore",
-    "RaftCore": "Randomness", "Operations": "Service", "Operations": "Store", "Store": "StateMachine",
+    "RaftCore": "Randomness", "Operations": "Service", "Operations": "MnemeStore", "MnemeStore": "StateMachine",
     "StateMachine": "MnemeCrypto", "StateMachine": "TextFormats",
 ]
 for target in package.targets {

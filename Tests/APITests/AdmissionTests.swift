@@ -1,7 +1,7 @@
 import HTTPServer
 import JSON
+import MnemeStore
 import Service
-import Store
 import Testing
 
 @testable import TestSupport

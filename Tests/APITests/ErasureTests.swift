@@ -1,8 +1,8 @@
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// The erasure routes, on a node whose only other member, node 2, reports what a test tells it to.

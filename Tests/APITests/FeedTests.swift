@@ -3,8 +3,8 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// The routes of the feed. `FeedModelTests` checks that its pages make a true copy.

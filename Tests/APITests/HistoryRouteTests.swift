@@ -1,6 +1,6 @@
 import HTTPServer
 import JSON
-import Store
+import MnemeStore
 import Testing
 
 @testable import TestSupport

@@ -1,6 +1,6 @@
 import HTTPServer
 import JSON
-import Store
+import MnemeStore
 import Synchronization
 import Testing
 

@@ -4,9 +4,9 @@ import Testing
 @testable import API
 @testable import HTTPServer
 @testable import MCP
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Leases and guarded writes, through the HTTP API and MCP, on a clock that the tests move.

@@ -2,9 +2,9 @@ import JSON
 import Testing
 
 @testable import API
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// `query` in a read of records, on a node without a model.

@@ -3,9 +3,9 @@ import JSON
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Export and erasure treat every table as it declares. `fill` must reach each table that is exported or erased.

@@ -1,7 +1,7 @@
 import Logging
+import MnemeStore
 import Raft
 import Service
-import Store
 import Synchronization
 import Testing
 

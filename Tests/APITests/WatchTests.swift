@@ -4,10 +4,10 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import Service
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// `GET /api/v2/watch` sends each visible change once and in order, or says why it cannot.

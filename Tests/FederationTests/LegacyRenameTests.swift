@@ -1,8 +1,8 @@
 import JSON
 import LegacyPeer
 import MnemeHTTPClient
+import MnemeStore
 import NIOCore
-import Store
 import Synchronization
 import Testing
 

@@ -1,6 +1,6 @@
 import LegacySync
+import MnemeStore
 import NIOPosix
-import Store
 import Testing
 
 @testable import Federation

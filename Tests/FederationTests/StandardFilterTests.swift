@@ -1,7 +1,7 @@
 import JSON
 import MnemeHTTPClient
+import MnemeStore
 import NIOCore
-import Store
 import Synchronization
 import Testing
 

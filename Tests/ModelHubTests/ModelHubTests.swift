@@ -1,8 +1,8 @@
 import ClusterTools
 import Foundation
+import MnemeStore
 import Posix
 import RaftCore
-import Store
 import Synchronization
 import Testing
 import TextFormats

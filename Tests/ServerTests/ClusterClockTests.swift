@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 import Synchronization
 import Testing
 

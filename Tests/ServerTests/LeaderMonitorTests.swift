@@ -2,9 +2,9 @@ import Raft
 import Service
 import Testing
 
+@testable import MnemeStore
 @testable import Server
 @testable import StateMachine
-@testable import Store
 
 /// The election history and the leader's state digest, as `LeaderMonitor` records them.
 struct LeaderMonitorTests {

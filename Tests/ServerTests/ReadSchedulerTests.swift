@@ -1,5 +1,5 @@
 import Dispatch
-import Store
+import MnemeStore
 import Synchronization
 import Testing
 

@@ -1,6 +1,6 @@
 import Foundation
+import MnemeStore
 import Raft
-import Store
 import Testing
 
 @testable import Server

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import RaftAdapter
-import Store
 import Testing
 
 /// The limits that a node derives from the size of its disk.

@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 import Testing
 import Version
 

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A node serves reads and writes before its log raises the feature level that creates the auxiliary tables.
 @Suite struct AbsentTablesTests {

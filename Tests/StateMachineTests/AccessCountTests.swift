@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Access counts in their own table, with `TouchTargets`, behave as those in the rows of `memories`.
 @Suite struct AccessCountTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The tables of feature level 5 (access keys) survive a restart and stay bounded.
 @Suite struct AccessKeyTablesTests {

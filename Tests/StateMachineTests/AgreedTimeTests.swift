@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The agreed time advances only when a majority of clocks agree. A single clock cannot move it.
 @Suite struct AgreedTimeTests {

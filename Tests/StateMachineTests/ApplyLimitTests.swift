@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Commands at and beyond the limits of apply. Oversized commands are refused before any change, and memory use stays
 /// bounded.

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Search and `compat` recall skip rows based on in-memory score bounds, yet return the same results as scoring every
 /// row.

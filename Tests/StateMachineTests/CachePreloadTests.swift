@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A large store fills its caches before recalls miss them.
 @Suite struct CachePreloadTests {

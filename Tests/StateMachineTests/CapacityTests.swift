@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Changes to the size limits of the stored outcomes and of the change stream, and the metrics about them.
 @Suite struct CapacityTests {

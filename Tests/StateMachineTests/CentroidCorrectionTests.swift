@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The default ranking discounts the direction that the nearest memories have in common (centroid correction).
 @Suite struct CentroidCorrectionTests {

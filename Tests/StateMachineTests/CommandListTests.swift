@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The compiler enforces an enum case for every command, but not a decoder. These tests check the decoders.
 @Suite struct CommandListTests {

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Compaction of an idle store after many deletions: the full-text index and the file shrink, and nothing else changes.
 @Suite struct CompactionTests {

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Recomputes the hybrid score of `ranking=compat` from its inputs: the keyword score (which `RecallTests` verifies),
 /// the cosine, the content length, the age and the tier.

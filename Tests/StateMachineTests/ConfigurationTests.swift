@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The cluster configuration is part of the replicated state. The store keeps it as opaque bytes with the index of its
 /// log entry.

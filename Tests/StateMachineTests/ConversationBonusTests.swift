@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Recall favours the named speaker, replies and turns near a match, and leaves notes alone.
 @Suite struct ConversationBonusTests {

@@ -3,8 +3,8 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Crashes and failures: catalogue bugs 51 to 54 and 57.
 @Suite struct CrashTests {

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The default ranking: word forms, semantic similarity, neighbours, and in-memory filters applied before rows are
 /// read.

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// What a node checks before it proposes something that it has computed from a text.
 @Suite struct DerivedCommandTests {

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The same log produces the same state, however it is split into batches.
 @Suite struct DeterminismTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A page of the feed is bounded, and its cost does not depend on the size of the store.
 @Suite struct FeedBoundsTests {

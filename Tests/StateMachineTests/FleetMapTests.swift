@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Subtrees and the map, compared with a model that keeps an owner for each namespace.
 @Suite struct FleetMapTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The work of a forget that takes several steps.
 @Suite struct ForgetCostTests {

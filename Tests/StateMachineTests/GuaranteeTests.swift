@@ -1,8 +1,8 @@
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Guarantees of feature level 3 that a less common code path could break: expiry, version preconditions, policies and
 /// votes.

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Snapshots received in chunks. A transfer resumes from the synced bytes and discards everything else.
 @Suite struct IncomingSnapshotTests {

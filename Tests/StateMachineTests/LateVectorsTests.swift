@@ -1,8 +1,8 @@
 import Testing
 import VectorIndex
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Memories that are not embedded yet: which texts a query is asked to embed, and how the vectors it supplies are used.
 @Suite struct LateVectorsTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The rules of feature level 4 take effect at the entry that raises the level, and filters never hide a matching row.
 @Suite struct Level4RulesTests {

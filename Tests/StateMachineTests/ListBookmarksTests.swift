@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// An offset page resumes from a bookmark where the previous page ended, and returns the same rows as without it.
 @Suite struct ListBookmarksTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The merge rules of store, update and delete.
 @Suite struct MemoryCommandTests {

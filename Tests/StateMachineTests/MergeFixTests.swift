@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The rules of feature level 15 for rows from peers, imports and notes.
 @Suite struct MergeFixTests {

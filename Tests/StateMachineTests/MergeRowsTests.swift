@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Merging an import into existing rows. Replaced content is archived, and the report is accurate.
 @Suite struct MergeRowsTests {

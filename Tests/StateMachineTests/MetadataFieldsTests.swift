@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The author and the scope that apply reads from a memory's metadata.
 @Suite struct MetadataFieldsTests {

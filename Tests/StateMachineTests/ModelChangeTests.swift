@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Changing the embedding model (feature level 6): vectors of two models side by side, the switch, and vectors stored
 /// at earlier levels.

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The composed and decomposed forms of `é` give the same name, which keeps the spelling it was first stored with.
 @Suite struct NameKeyTests {

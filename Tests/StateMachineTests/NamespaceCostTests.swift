@@ -3,8 +3,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// With a namespace for each agent, a request costs what its own namespaces cost. Work is counted in entries of the
 /// namespace table and in SQLite VM instructions.

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Namespace counts come from the in-memory index if it matches the reader's snapshot, and from SQL otherwise.
 @Suite struct NamespaceCountTests {

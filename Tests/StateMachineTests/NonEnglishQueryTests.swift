@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Detection of non-English queries and removal of their stop words.
 @Suite struct NonEnglishQueryTests {

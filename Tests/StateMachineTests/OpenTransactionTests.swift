@@ -2,8 +2,8 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Transactions that stay open after their entries are acknowledged: visibility to readers, commit triggers and
 /// recovery from failures.
@@ -47,7 +47,8 @@ import Testing
 
     @Test func `a remembered text shares the transaction, which only a read of its namespace commits`() throws {
         try test.raise(to: FeatureLevel.max)
-        try applyLeavingOpen(.remember(RememberCommand(store: storing("a", namespace: "n"), caller: "c", pendingID: "p")))
+        try applyLeavingOpen(
+            .remember(RememberCommand(store: storing("a", namespace: "n"), caller: "c", pendingID: "p")))
         for (namespace, staysOpen) in [("other", true), ("n", false)] {
             let reach = RecallReach(RecallQuery(context: "", namespace: namespace), readable: nil)
             let isSeen = try test.store.readIfIdle(within: try #require(reach)) { _ in true } == nil

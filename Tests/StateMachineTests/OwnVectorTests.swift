@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The vectors that callers store with records: the order of a search, the dimension of a space, and their removal.
 @Suite struct OwnVectorTests {

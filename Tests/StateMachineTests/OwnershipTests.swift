@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A shard changes only what it owns, and shows nothing else, whatever reaches its log.
 @Suite struct OwnershipTests {

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Detection of silent disk corruption: every database page is verified against its checksum when it is read.
 @Suite struct PageChecksumTests {

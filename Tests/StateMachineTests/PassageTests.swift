@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Long memories are split into passages, can be found by any passage, and are quoted in a snippet.
 @Suite struct PassageTests {

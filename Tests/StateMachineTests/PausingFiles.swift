@@ -1,8 +1,8 @@
 import CSQLite
 import Foundation
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The real file system, on which a checkpoint can be paused just after it has read the header of the WAL index.
 ///

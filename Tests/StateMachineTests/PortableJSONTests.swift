@@ -2,8 +2,8 @@ import JSON
 import Randomness
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// From feature level 16 on, apply reads JSON without SQLite, so its rows do not depend on SQLite's version.
 @Suite struct PortableJSONTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A delayed push from a peer must not undo what users did on either store: expiry, decisions, votes and IDs.
 @Suite struct PushIntentTests {

@@ -1,8 +1,8 @@
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Pushes from a peer: the merge rules of v0.6.3, and the cases in which Mneme keeps data that v0.6.3 would lose.
 @Suite struct PushTests {

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Reads whose cost must not grow with the size of the store. Cost is measured in SQLite VM instructions, not time.
 @Suite struct ReadCostTests {

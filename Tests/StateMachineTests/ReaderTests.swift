@@ -1,8 +1,8 @@
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Lookups, lists, similar titles, statistics, and the connection pool.
 @Suite struct ReaderTests {

@@ -3,8 +3,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// BM25 and the keyword score, computed in plain Swift from the formulas of the v0.6.3 API contract.
 private struct ReferenceRanking {

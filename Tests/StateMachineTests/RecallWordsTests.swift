@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Query terms: their inflected forms, which terms are searched, and which rows they match.
 @Suite struct RecallWordsTests {

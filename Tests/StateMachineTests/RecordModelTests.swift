@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Compares seeded random writes and reads of records with a list that implements the same rules directly.
 @Suite struct RecordModelTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Reads of records with a query: their scores, their cost, and the life of their vectors.
 @Suite struct RecordRankingTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Large deletions, renewals and the collection of records, and what they leave in the change stream.
 @Suite struct RecordSweepTests {

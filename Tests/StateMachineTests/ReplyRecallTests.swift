@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Recall returns the reply to a matching question even if the reply itself does not match. A memory that only happens
 /// to come next is not returned.

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The cost of a request with a key restricted to a few memories does not grow with the number of other memories.
 @Suite struct RestrictedKeyCostTests {

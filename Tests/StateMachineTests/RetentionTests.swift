@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The trimming of history by age and by count, and the migration of earlier changes.
 @Suite struct RetentionTests {

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Reads whose cost must follow the rows that they can match, and whose results must equal those of the general plans.
 /// Cost is measured in SQLite VM instructions. Visiting a row takes at least three.

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A large store that is raised to feature level 3 migrates its rows in steps and keeps serving all of them meanwhile.
 @Suite struct RowMigrationTests {

@@ -2,8 +2,8 @@ import CSQLite
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The store avoids the known ways in which SQLite loses commits, and serves nothing that is stale or unverified.
 @Suite(.serialized) struct SQLiteHazardTests {

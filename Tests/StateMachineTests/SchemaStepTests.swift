@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// `SchemaStep` and the tables that it declares agree with the database.
 @Suite struct SchemaStepTests {

@@ -2,8 +2,8 @@ import Foundation
 import Testing
 import VectorIndex
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// After an erasure no file of the store contains the text, and a clean copy contains no removed text at all.
 @Suite struct ScrubTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Idempotency keys give commands exactly-once semantics.
 @Suite struct SessionTests {

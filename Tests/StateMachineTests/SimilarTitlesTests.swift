@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The lookups of similar titles that a store keeps in memory.
 @Suite struct SimilarTitlesTests {

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A snapshot pins a state while apply continues, and is installed atomically.
 @Suite struct SnapshotTests {

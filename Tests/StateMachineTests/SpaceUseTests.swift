@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 import Testing
 
 /// Which commands a nearly full node still proposes.

@@ -2,8 +2,8 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The store's files under concurrent readers, a full disk, and corruption in pages that no query reads.
 @Suite struct StoreFilesTests {

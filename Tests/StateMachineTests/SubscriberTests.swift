@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Webhook events from feature level 3 on, and the delivery cursor of each subscriber.
 @Suite struct SubscriberTests {

@@ -4,8 +4,8 @@ import CSQLite
 import Foundation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A directory that is removed when this object is deallocated.
 final class TemporaryDirectory {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The tables of feature level 2: their creation, commands that the API does not expose yet, and atomicity of commands.
 @Suite struct TableCommandTests {

@@ -3,8 +3,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A store with word counts and hashed texts in memory answers exactly as one that asks its full-text index.
 @Suite struct TextCacheTests {

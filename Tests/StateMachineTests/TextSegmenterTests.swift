@@ -3,8 +3,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// `TextSegmenter` tokenizes stored text and queries with the same rules.
 @Suite struct TextSegmenterTests {

@@ -3,8 +3,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A store that leaves recent texts out of its full-text index answers exactly as one that indexes every commit.
 @Suite struct TextTailTests {

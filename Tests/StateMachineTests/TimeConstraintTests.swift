@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Parsing of time expressions in queries and memories, including text that only resembles a time.
 @Suite struct TimeConstraintTests {

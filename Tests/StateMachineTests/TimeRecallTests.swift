@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A time expression in a query adds a bonus to matching memories and never lowers a score.
 @Suite struct TimeRecallTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The entry that raises the feature level to 3 normalizes timestamps that were stored as the client wrote them.
 @Suite struct TimestampMigrationTests {

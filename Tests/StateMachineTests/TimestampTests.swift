@@ -4,8 +4,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Formatting and parsing of RFC 3339 timestamps.
 @Suite struct TimestampTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Merging a peer's changes when a title is reused, for every order in which the changes can arrive.
 @Suite struct TitleReuseTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The access bookkeeping that a recall triggers (a touch), rule by rule.
 @Suite struct TouchTests {

@@ -3,8 +3,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The filter language, on examples and against a model that works on parsed values.
 @Suite struct ValueFilterTests {

@@ -4,8 +4,8 @@ import VectorIndex
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The vector index file and the job that writes it. Whatever the file contains, the in-memory index must end up
 /// matching the database.

@@ -2,8 +2,8 @@ import Testing
 
 import struct RaftCore.SplitMix64
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The rows that contain any form of a word are counted in memory, and exactly.
 @Suite struct WordFormCountTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The keyword score of a row is the same however the row became a candidate.
 @Suite struct WordRankTests {

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Scripts without spaces, symbols inside words and variant letter forms: each query must rank its own text first.
 @Suite struct WritingSystemTests {

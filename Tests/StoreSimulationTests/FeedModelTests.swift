@@ -4,8 +4,8 @@ import Simulator
 import StoreSimulation
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// A follower that applies the feed's pages ends equal to the part of the store that it may see, whatever commands ran
 /// between its pages.

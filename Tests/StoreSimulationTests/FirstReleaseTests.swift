@@ -1,7 +1,7 @@
 import Foundation
 import JSON
+import MnemeStore
 import RaftAdapter
-import Store
 import Testing
 
 @testable import Raft

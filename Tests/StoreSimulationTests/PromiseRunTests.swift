@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 import StoreSimulation
 import Testing
 

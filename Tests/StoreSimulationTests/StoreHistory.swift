@@ -1,7 +1,7 @@
+import MnemeStore
 import Raft
 import RaftAdapter
 import Simulator
-import Store
 import StoreSimulation
 import Testing
 

@@ -2,8 +2,8 @@ import Client
 import ClusterTools
 import Foundation
 import Logging
+import MnemeStore
 import Posix
-import Store
 import Synchronization
 import Testing
 

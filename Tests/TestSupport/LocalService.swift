@@ -1,8 +1,8 @@
 import Foundation
 import JSON
 import LocalStore
+import MnemeStore
 import Randomness
-import Store
 import Synchronization
 import Testing
 

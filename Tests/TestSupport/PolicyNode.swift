@@ -2,8 +2,8 @@ import Client
 import Foundation
 import HTTPServer
 import JSON
+import MnemeStore
 import NIOPosix
-import Store
 import Testing
 
 /// The node that the policy tests call. It has a fresh store and applies touches before a recall returns.

@@ -1,8 +1,8 @@
 import JSON
 
 @testable import MnemeCrypto
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Signs tokens with any header and claims. JSON is written with single quotes.
 struct TestIssuer {

@@ -8,9 +8,9 @@ import Raft
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import Service
 @testable import StateMachine
-@testable import Store
 @testable import Webhooks
 
 /// Wakes a waiting test at every event, so that it can check its condition again.

@@ -1,9 +1,9 @@
 import Dispatch
 import MnemeHTTPClient
+import MnemeStore
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Store
 import Synchronization
 import TLS
 import TestCertificates

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 import Synchronization
 
 /// Checks after every commit that no two shards serve a namespace, and that a new owner begins with the memories that

@@ -1,6 +1,6 @@
 import LocalStore
+import MnemeStore
 import Service
-import Store
 import Synchronization
 
 /// The log of one shard and the real stores of two nodes: the leader, and a follower that applies late.

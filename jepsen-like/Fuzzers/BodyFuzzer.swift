@@ -2,8 +2,8 @@ import API
 import HTTPServer
 import JSON
 import LocalStore
+import MnemeStore
 import Operations
-import Store
 
 /// Fuzzes every HTTP route with malformed requests.
 ///

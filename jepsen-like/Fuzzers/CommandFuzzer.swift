@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 import StoreSimulation
 
 /// Fuzzes the command and outcome decoders with truncated, bit-flipped, spliced and random bytes.

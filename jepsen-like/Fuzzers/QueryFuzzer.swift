@@ -1,5 +1,5 @@
 import LocalStore
-import Store
+import MnemeStore
 
 /// Fuzzes every full-text query with arbitrary text.
 ///

@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 import Synchronization
 
 /// A store that has applied nothing but its feature level.

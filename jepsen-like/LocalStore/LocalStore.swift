@@ -1,6 +1,6 @@
 import Foundation
+import MnemeStore
 import Service
-import Store
 import Synchronization
 
 /// A single-node `MemoryService` without consensus, which applies commands immediately to a real store in a temporary

@@ -3,8 +3,8 @@ import HistoryCheckers
 import JSON
 import LegacyPeer
 import MnemeHTTPClient
+import MnemeStore
 import RaftCore
-import Store
 
 /// Simulates a federation of two Mneme stores and two v0.6.3 nodes on virtual time.
 ///

@@ -1,8 +1,8 @@
 import Federation
 import LocalStore
 import MnemeHTTPClient
+import MnemeStore
 import Service
-import Store
 
 /// Does for one peer what a Mneme leader does, in single steps and without timers. A new value is a new leader.
 struct SimulatedSender: Sendable {

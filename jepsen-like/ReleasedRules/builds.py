@@ -66,8 +66,7 @@ def build(tree: Path, condition: str, arguments: list[str]) -> None:
     for source in HERE / "main.swift", TESTS / "RecordedLog.swift":
         shutil.copy(source, tree / "Sources/recorder")
     modules = ["StateMachine", "StoreSimulation"]
-    if 'name: "Store"' in (tree / "Package.swift").read_text():
-        modules.append("Store")
+    modules += [name for name in ("Store", "MnemeStore") if f'name: "{name}"' in (tree / "Package.swift").read_text()]
     with open(tree / "Package.swift", "a") as manifest:
         manifest.write(
             'package.targets.append(.executableTarget(name: "recorder", '

@@ -7,8 +7,10 @@ import Foundation
 import StateMachine
 import StoreSimulation
 
-// The recorder also compiles this file with releases that have no such module.
-#if canImport(Store)
+// The recorder also compiles this file with releases that have no such module, or name it `Store`.
+#if canImport(MnemeStore)
+import MnemeStore
+#elseif canImport(Store)
 import Store
 #endif
 

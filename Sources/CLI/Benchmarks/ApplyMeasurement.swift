@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// Measures how many rows per second the state machine applies, excluding consensus, the network and the log.
 ///

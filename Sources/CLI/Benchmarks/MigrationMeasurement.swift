@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// Measures how long it takes to migrate a store written by an earlier release, in total and for the longest single
 /// step. A step is one log entry that converts a batch of rows.

@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// Measures recall latency in a store of a given size, and the time to open that store.
 ///

@@ -1,5 +1,5 @@
+import MnemeStore
 import RaftCore
-import Store
 
 /// Generates any number of memories and queries for benchmarks. Word frequencies are skewed as in natural language, and
 /// the vectors form clusters.

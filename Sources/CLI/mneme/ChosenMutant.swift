@@ -7,7 +7,7 @@
 import Foundation
 import ClusterTools
 import RaftCore
-import Store
+import MnemeStore
 
 enum ChosenMutant {
     /// Enables the mutant before the node starts. An unknown name is an error, because the test would prove nothing.

@@ -4,10 +4,10 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyCLI
+import MnemeStore
 import PersonalNode
 import Posix
 import Server
-import Store
 
 /// `mneme personal`: manages the node that `mneme mcp` and the memory commands start on demand.
 struct PersonalCommand: ParsableCommand {

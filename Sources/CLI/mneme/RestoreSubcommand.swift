@@ -2,11 +2,11 @@ import ArgumentParser
 import ClusterTools
 import Foundation
 import JSON
+import MnemeStore
 import Posix
 import Raft
 import RaftTCP
 import Server
-import Store
 
 /// `mneme restore`: creates a new cluster from a backup, or from a data directory or a copy of one.
 struct RestoreSubcommand: ParsableCommand {

@@ -1,5 +1,5 @@
+import MnemeStore
 import Service
-import Store
 
 /// A `MemoryService` that responds to a write only after a quorum of federation peers has received it.
 ///

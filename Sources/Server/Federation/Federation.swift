@@ -1,10 +1,10 @@
 import LegacySync
 import Logging
 import MnemeHTTPClient
+import MnemeStore
 import NIOCore
 import Retry
 import Service
-import Store
 import TLS
 
 /// Replicates between this cluster and its federation peers: separate stores, either ai-memory v0.6.3 nodes or other

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// The position of a full copy of the store to a peer. A peer needs one if it is new, or so far behind that the change
 /// stream (the numbered record of recent changes) has dropped changes that it lacks.

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Renames memories at an ai-memory v0.6.3 node by deleting their rows, and then sending the new rows with the links
 /// and standards that the deletion removed.

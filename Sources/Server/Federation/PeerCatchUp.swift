@@ -1,8 +1,8 @@
 import Logging
+import MnemeStore
 import Operations
 import Retry
 import Service
-import Store
 
 /// Pulls a peer's changes from `GET /sync/since` and merges them, as ai-memory v0.6.3 nodes do with each other.
 ///

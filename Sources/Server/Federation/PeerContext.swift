@@ -1,5 +1,5 @@
+import MnemeStore
 import Service
-import Store
 
 /// The dependencies for pushing to and pulling from one peer. The federation simulator supplies its own transport and
 /// clock.

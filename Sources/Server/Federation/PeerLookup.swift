@@ -1,6 +1,6 @@
 import JSON
 import MnemeHTTPClient
-import Store
+import MnemeStore
 
 /// Reads a peer's links and standards through its client routes, because the sync routes serve only memories.
 struct PeerLookup: Sendable {

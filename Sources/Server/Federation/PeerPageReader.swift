@@ -2,8 +2,8 @@ import APICodec
 import JSON
 import LegacySync
 import MnemeHTTPClient
+import MnemeStore
 import Operations
-import Store
 
 /// Reads a peer's rows from `GET /sync/since` page by page, in order of `updated_at`.
 ///

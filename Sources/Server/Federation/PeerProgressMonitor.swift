@@ -1,5 +1,5 @@
+import MnemeStore
 import NIOCore
-import Store
 import Synchronization
 
 /// Tracks the replication progress of the peers, and lets tasks wait for an acknowledgement or a new change.

@@ -1,6 +1,6 @@
 import Logging
+import MnemeStore
 import Service
-import Store
 import Synchronization
 
 /// Commits the replicators' progress to the Raft log, so that other nodes and the next leader see it. Progress consists

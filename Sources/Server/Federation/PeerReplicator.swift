@@ -1,7 +1,7 @@
 import Logging
+import MnemeStore
 import Retry
 import Service
-import Store
 
 /// Pushes every change to one peer in log order, for as long as this node is the leader.
 ///

@@ -2,7 +2,7 @@ import APICodec
 import JSON
 import LegacySync
 import MnemeHTTPClient
-import Store
+import MnemeStore
 
 /// Sends items to one peer in batches and interprets its responses.
 ///

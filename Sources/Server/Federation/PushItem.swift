@@ -1,7 +1,7 @@
 import APICodec
 import JSON
+import MnemeStore
 import Operations
-import Store
 import TextFormats
 
 /// The lists of a push request, in the order in which a page of changes is sent. Removals come first, because another

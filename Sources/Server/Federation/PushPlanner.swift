@@ -1,6 +1,6 @@
 import APICodec
 import MnemeHTTPClient
-import Store
+import MnemeStore
 
 /// Decides which items a peer receives, and when, so that its merge rules lose no data. `PushDelivery` sends them.
 ///

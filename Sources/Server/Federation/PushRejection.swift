@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Why a peer did not accept an item of a push.
 enum PushRejection: Equatable {

@@ -1,5 +1,5 @@
+import MnemeStore
 import Service
-import Store
 
 /// Delays the response to a write until a quorum of federated stores has it.
 ///

@@ -1,7 +1,7 @@
 import JSON
 import LegacySync
+import MnemeStore
 import Service
-import Store
 
 /// Keeps the links and standards that a v0.6.3 node deletes with a row, until the renamed row has them again.
 ///

@@ -1,8 +1,8 @@
 import JSON
 import MnemeHTTPClient
+import MnemeStore
 import Retry
 import Service
-import Store
 import Synchronization
 
 /// Detects a configured peer that is really a node of this cluster.

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Guards the standards of a peer that applies them in order of arrival, as v0.6.3 and feature levels below 14 do.
 ///

@@ -1,6 +1,6 @@
 import APICodec
 import JSON
-import Store
+import MnemeStore
 
 /// Converts changes to push items. An item carries the current state of its object, not the state at the time of the
 /// change.

@@ -4,6 +4,7 @@ import Fleet
 import Foundation
 import HTTPServer
 import Logging
+import MnemeStore
 import NIOCore
 import NIOPosix
 import Operations
@@ -11,7 +12,6 @@ import Raft
 import RaftAdapter
 import RaftTCP
 import Service
-import Store
 import Webhooks
 
 /// Owns the threads, event loops and sockets of a running node, and shuts them down in a fixed order.

@@ -3,6 +3,7 @@ import Embedding
 import Foundation
 import HTTPServer
 import Logging
+import MnemeStore
 import NIOCore
 import NIOPosix
 import Operations
@@ -10,7 +11,6 @@ import Raft
 import RaftAdapter
 import RaftTCP
 import Retry
-import Store
 import TLS
 import WebConsole
 

@@ -1,7 +1,7 @@
 import Embedding
 import Glibc
+import MnemeStore
 import NIOPosix
-import Store
 import Synchronization
 
 /// An embedding model. Calls take milliseconds and may be made from several threads concurrently.

@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 
 /// Adapts `MemoryStore` to Raft's `ReplicatedStateMachine` protocol.
 ///

@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 
 /// The store's limits, derived from the node's storage budget.
 extension StorageBudget {

@@ -1,6 +1,6 @@
 // Helpers that webhooks and federation share as consumers of the change stream.
 
-import Store
+import MnemeStore
 
 extension MemoryService {
     /// Commits a command that the node issues itself, such as a consumer's progress.

@@ -1,5 +1,5 @@
+import MnemeStore
 import Retry
-import Store
 import Synchronization
 
 /// Tells the watchers of one node when to read the change stream.

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// How far one bounded read of the change stream got.
 public struct ChangeScan: Sendable {

@@ -1,6 +1,6 @@
 // One node's view of the cluster membership, as returned by `GET /cluster/v1/members`.
 
-import Store
+import MnemeStore
 
 /// The role of a cluster member, including the transitional roles during a membership change.
 public enum MemberRole: String, Sendable, CaseIterable {

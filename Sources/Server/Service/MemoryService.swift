@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// How up to date a read must be.
 public enum Consistency: Hashable, Sendable, Codable {

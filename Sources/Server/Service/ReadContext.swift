@@ -1,6 +1,6 @@
 // The client, name and deadline of a store read, which determine when it runs and when it is cancelled.
 
-import Store
+import MnemeStore
 
 /// A client that is waiting for a response from this node, such as an HTTP connection.
 public protocol WaitingClient: AnyObject, Sendable {

@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// The thread pool for store reads, scheduled so that one client's expensive read does not block other clients.
 ///

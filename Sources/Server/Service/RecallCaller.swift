@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// The caller of a recall. Repeated recalls can promote a memory to the long tier, and the state machine uses the
 /// caller's permissions to decide whether this one may. Both fields are nil below feature level 8.

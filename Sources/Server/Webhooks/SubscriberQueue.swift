@@ -1,6 +1,6 @@
+import MnemeStore
 import Retry
 import Service
-import Store
 
 /// One event to deliver, and its source.
 struct WebhookItem: Hashable, Sendable {

@@ -1,7 +1,7 @@
 import Logging
+import MnemeStore
 import NIOCore
 import Service
-import Store
 import Synchronization
 
 /// Delivers webhook events. The leader sends them and commits each subscriber's cursor, its position in the stream of

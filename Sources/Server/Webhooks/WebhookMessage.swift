@@ -1,5 +1,5 @@
 import JSON
-import Store
+import MnemeStore
 
 /// The body and headers of a webhook request, including its signature.
 ///

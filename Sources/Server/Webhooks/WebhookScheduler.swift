@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Decides which subscriptions send their next event, using one `SubscriberQueue` per subscription.
 ///

@@ -5,8 +5,8 @@ import Testing
 @testable import API
 @testable import HTTPServer
 @testable import MCP
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Calls every route, tool and stream in the table of docs/reference/permissions.md with every kind of key.

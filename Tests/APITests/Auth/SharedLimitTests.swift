@@ -6,9 +6,9 @@ import Synchronization
 import Testing
 
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Server
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 @testable import Webhooks
 

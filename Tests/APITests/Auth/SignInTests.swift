@@ -3,9 +3,9 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A token of an identity provider has the grants of the rules that its claims match.

@@ -3,9 +3,9 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A signed token has what both it and its issuer's key allow, for as long as both last.

@@ -1,6 +1,6 @@
 import HTTPServer
+import MnemeStore
 import Service
-import Store
 import Testing
 
 @testable import TestSupport

@@ -3,9 +3,9 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Founding a fleet, spreading the settings, and adding, replacing and removing shards.

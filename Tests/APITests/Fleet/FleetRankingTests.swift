@@ -4,9 +4,9 @@ import Synchronization
 import Testing
 
 @testable import API
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Three uneven shards rank as one store with the same memories does.

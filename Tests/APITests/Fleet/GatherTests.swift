@@ -3,9 +3,9 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A gathered read gives the answer of one store with the same data, or says which shards it lacks.

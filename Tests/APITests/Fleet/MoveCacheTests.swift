@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// The word counts and hashed texts in memory agree with the full-text index while rows move between shards.

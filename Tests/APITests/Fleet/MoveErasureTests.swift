@@ -2,9 +2,9 @@ import HTTPServer
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// An erasure reaches the shard that has the text, and waits for the copies that a move has left on another.

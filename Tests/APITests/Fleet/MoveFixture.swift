@@ -3,9 +3,9 @@ import JSON
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A fleet of three shards for tests of moves. Requests go to `s3`, and JSON is written with single quotes.

@@ -3,9 +3,9 @@ import JSON
 import Testing
 
 @testable import API
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A shard is lost during a move, and replaced by a backup from before it.

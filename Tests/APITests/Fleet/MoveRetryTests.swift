@@ -3,9 +3,9 @@ import JSON
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Retries of acknowledged writes whose stored outcome moves while the shards are looking for it.

@@ -2,9 +2,9 @@ import HTTPServer
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Reverts of a memory in `red` that was linked with one in `blue`, when a move separates the two.

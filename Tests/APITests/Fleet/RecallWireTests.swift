@@ -1,9 +1,9 @@
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 
 /// An option of a recall that is missing from `RecallQuery.CodingKeys` compiles, but has no effect on other shards.
 struct RecallWireTests {

@@ -4,9 +4,9 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Calls every route and tool in the table of docs/reference/permissions.md through a shard that owns nothing.

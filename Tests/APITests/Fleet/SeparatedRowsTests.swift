@@ -2,9 +2,9 @@ import HTTPServer
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A fleet answers as one store does when a move has separated a memory from what refers to it.

@@ -3,9 +3,9 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Restored copies beside running clusters, former clusters that return, and shards that missed the root's restore.

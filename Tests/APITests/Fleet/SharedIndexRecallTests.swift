@@ -3,9 +3,9 @@ import JSON
 import Synchronization
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A recall over five shards, of which a scripted index may choose one.

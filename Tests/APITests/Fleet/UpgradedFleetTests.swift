@@ -2,9 +2,9 @@ import HTTPServer
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A fleet copes with what the imports and moves of version 0.2.0 have left.

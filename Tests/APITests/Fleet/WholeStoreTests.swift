@@ -2,9 +2,9 @@ import HTTPServer
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Patterns, ids and requests without a namespace cover every shard that they concern, or are refused.

@@ -1,5 +1,5 @@
 import JSON
-import Store
+import MnemeStore
 import Testing
 
 @testable import TestSupport

@@ -2,8 +2,8 @@ import JSON
 import Testing
 
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Subtree rules on one cluster. `FleetGovernanceTests` has those that need shards or regions.

@@ -3,7 +3,7 @@ import ClusterTools
 import Dispatch
 import JSON
 import Logging
-import Store
+import MnemeStore
 import Synchronization
 import Testing
 

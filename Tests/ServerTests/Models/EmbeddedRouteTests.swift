@@ -7,10 +7,10 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import Server
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// An embedder with one axis for each of three words. Text without those words maps to a fourth axis.

@@ -1,7 +1,7 @@
 import Client
 import JSON
+import MnemeStore
 import Randomness
-import Store
 import Synchronization
 import Testing
 

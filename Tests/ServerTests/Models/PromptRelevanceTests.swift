@@ -2,9 +2,9 @@ import Embedding
 import JSON
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// Has the tag of the English model, and gives every question the same cosine to every memory.

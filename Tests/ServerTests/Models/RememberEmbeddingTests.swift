@@ -2,7 +2,7 @@ import Client
 import ClusterTools
 import Dispatch
 import JSON
-import Store
+import MnemeStore
 import Synchronization
 import Testing
 

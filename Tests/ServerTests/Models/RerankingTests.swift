@@ -7,10 +7,10 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
+@testable import MnemeStore
 @testable import Operations
 @testable import Server
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// A reranker whose logit for a text is the number in that text.

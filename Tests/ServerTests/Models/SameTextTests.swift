@@ -1,8 +1,8 @@
 import Testing
 
+@testable import MnemeStore
 @testable import Operations
 @testable import StateMachine
-@testable import Store
 @testable import TestSupport
 
 /// An embedder that returns the same vector for every text.

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The rules for shards that begin at level 13. In each test, `eu` moves from the root `s1` to `s2`.
 @Suite struct FleetRuleLevelTests {

@@ -1,8 +1,10 @@
 import Foundation
 import StateMachine
 
-// The recorder also compiles this file with releases that have no such module.
-#if canImport(Store)
+// The recorder also compiles this file with releases that have no such module, or name it `Store`.
+#if canImport(MnemeStore)
+import MnemeStore
+#elseif canImport(Store)
 import Store
 #endif
 

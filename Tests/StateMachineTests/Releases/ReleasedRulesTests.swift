@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import Store
+@testable import MnemeStore
 
 /// This build must apply a log exactly as the release that wrote it did, or a node would diverge during an upgrade.
 ///

@@ -1,7 +1,7 @@
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// The levels at which rules for the archive, the history and erasure begin.
 @Suite struct RemovalRuleLevelTests {

@@ -2,8 +2,8 @@
 
 import Testing
 
+@testable import MnemeStore
 @testable import StateMachine
-@testable import Store
 
 /// Runs a scenario at a level and at the one before. It returns whether it saw the rule that this level introduced.
 func expectRule(

@@ -1,6 +1,6 @@
 import HistoryCheckers
 import JSON
-import Store
+import MnemeStore
 
 /// Takes the same steps in a mesh with Mneme and in one without, and checks the invariant of
 /// docs/reference/federation.md. The exemptions name their rows in its table of scenarios.

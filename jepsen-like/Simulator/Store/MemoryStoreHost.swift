@@ -1,7 +1,7 @@
+import MnemeStore
 import Raft
 import RaftAdapter
 import Simulator
-import Store
 
 /// Hosts the real SQLite store on a simulated disk, so that its database, write-ahead log, generations and snapshots
 /// are all subject to that disk's faults and power losses.

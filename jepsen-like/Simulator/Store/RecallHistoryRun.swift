@@ -1,7 +1,7 @@
+import MnemeStore
 import Raft
 import RaftAdapter
 import Simulator
-import Store
 
 /// Checks a history of writes and recalls on a store that leaves transactions open.
 ///

@@ -1,6 +1,6 @@
 import CSQLite
+import MnemeStore
 import Raft
-import Store
 import Synchronization
 
 /// Registers one simulated process's VFS with SQLite, and implements the VFS callbacks that take a path.

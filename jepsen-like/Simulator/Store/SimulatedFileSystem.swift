@@ -1,7 +1,7 @@
 import CSQLite
+import MnemeStore
 import Raft
 import Simulator
-import Store
 
 /// One process's view of a `MemoryDisk`. It provides the store's file operations and a SQLite VFS over the same files.
 ///

@@ -1,7 +1,7 @@
+import MnemeStore
 import Raft
 import RaftAdapter
 import Simulator
-import Store
 
 /// Runs one seed of the storage test: a cluster of complete nodes on the real SQLite store.
 ///

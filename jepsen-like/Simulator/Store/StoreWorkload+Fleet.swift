@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Generates the commands that make the store the root of a fleet, and move its subtrees away and back.
 ///

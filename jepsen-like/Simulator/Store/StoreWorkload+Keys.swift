@@ -1,5 +1,5 @@
 import JSON
-import Store
+import MnemeStore
 
 /// Generates access keys, tokens, subtree rules and signatures. Key and signer names change as the sequence advances,
 /// because revocation is permanent.

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Generates lease commands, and guards other commands with the leases that they may have acquired.
 extension StoreWorkload {

@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 
 /// Generates federation commands: pushes from peer stores with skewed clocks over the same few IDs and titles, and
 /// updates of peer replication progress.

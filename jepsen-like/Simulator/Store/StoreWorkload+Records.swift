@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Generates commands on a few records, with conditions that hold and fail and with times to live that end.
 extension StoreWorkload {

@@ -1,6 +1,6 @@
 import JSON
+import MnemeStore
 import Raft
-import Store
 
 /// Generates the commands of feature level 2 and above over the same few IDs and titles: links, policies, pending
 /// actions and the archive.

@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 
 /// Generates random commands for the real store from a seed.
 ///

@@ -1,6 +1,6 @@
 import ArgumentParser
 import FleetSimulator
-import Store
+import MnemeStore
 
 /// `mneme-sim fleet`: three shards on virtual time, one seed per run.
 struct FleetSimCommand: ParsableCommand {

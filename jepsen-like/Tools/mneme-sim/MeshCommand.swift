@@ -1,6 +1,6 @@
 import ArgumentParser
 import MeshSimulator
-import Store
+import MnemeStore
 
 /// `mneme-sim mesh`: federated stores on virtual time, one seed per run.
 struct MeshCommand: AsyncParsableCommand {

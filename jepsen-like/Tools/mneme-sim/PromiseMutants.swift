@@ -3,7 +3,7 @@
 // A bug counts as detected only if the checker reports the specific guarantee that it breaks.
 
 #if MUTANTS
-import Store
+import MnemeStore
 import StoreSimulation
 
 enum PromiseMutants {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Store
+import MnemeStore
 import StoreSimulation
 
 /// Checks the store's user-facing guarantees while clocks are wrong.

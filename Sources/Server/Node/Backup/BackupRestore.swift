@@ -1,10 +1,10 @@
 import BackupFormat
 import Foundation
+import MnemeStore
 import Posix
 import Raft
 import RaftAdapter
 import RaftTCP
-import Store
 
 /// Creates the data directory of one initial member of a new cluster from a file written by `mneme backup`.
 ///

@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// Copies the contents of a directory tree. Ownership is not preserved, and symbolic links are followed.
 ///

@@ -1,8 +1,8 @@
 import Foundation
+import MnemeStore
 import Raft
 import RaftAdapter
 import RaftTCP
-import Store
 import TextFormats
 
 /// Creates a new single-node cluster from any node's data directory, or from a copy of one.

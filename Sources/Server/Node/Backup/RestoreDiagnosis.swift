@@ -1,6 +1,6 @@
 import Foundation
+import MnemeStore
 import Raft
-import Store
 
 /// Error messages for a copy of a data directory that cannot be restored.
 ///

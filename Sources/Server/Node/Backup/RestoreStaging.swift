@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// The staging directory in which `mneme restore` builds a data directory before moving it into place.
 ///

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import RaftAdapter
-import Store
 
 /// The entries that a restore adds. They depend only on the store and the flags, so all members apply the same ones.
 extension MemoryMachine {

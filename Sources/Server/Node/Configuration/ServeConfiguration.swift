@@ -1,9 +1,9 @@
 import Federation
 import HTTPServer
+import MnemeStore
 import Operations
 import Raft
 import RaftTCP
-import Store
 import TextFormats
 
 /// The validated settings of `mneme serve`.

@@ -1,5 +1,5 @@
 import MnemeHTTPClient
-import Store
+import MnemeStore
 
 /// Where a node runs, and how it finds the other shards of its fleet.
 public struct SiteOptions: Hashable, Sendable {

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import RaftTCP
-import Store
 
 /// Records how a node entered its cluster: as an initial member, or by joining later.
 ///

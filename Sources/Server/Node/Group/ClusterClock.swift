@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 import Synchronization
 
 /// This node's wall clock, corrected to the time that the cluster has agreed on.

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 import Synchronization
 
 /// Keeps the log's backlog near a second of work, by making the larger writes wait on the node that receives them.

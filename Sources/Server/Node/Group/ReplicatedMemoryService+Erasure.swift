@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 
 /// Keeps work in flight from storing what an erasure has removed.
 ///

@@ -1,7 +1,7 @@
+import MnemeStore
 import Raft
 import RaftTCP
 import Service
-import Store
 
 /// The node's readiness, status and metrics. None of them needs a leader.
 extension ReplicatedMemoryService {

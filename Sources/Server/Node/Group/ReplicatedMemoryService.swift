@@ -1,10 +1,10 @@
+import MnemeStore
 import NIOPosix
 import Raft
 import RaftAdapter
 import RaftTCP
 import Retry
 import Service
-import Store
 import Synchronization
 
 /// The `MemoryService` of a running node. It is the only place where client commands become Raft proposals.

@@ -1,9 +1,9 @@
 import Dispatch
 import Logging
+import MnemeStore
 import Raft
 import Retry
 import Service
-import Store
 import Synchronization
 
 /// Batches the access-count updates (touches) of recalls into one command per caller.

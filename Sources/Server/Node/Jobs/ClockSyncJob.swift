@@ -1,9 +1,9 @@
 import Logging
+import MnemeStore
 import Operations
 import Raft
 import Retry
 import Service
-import Store
 import Synchronization
 
 /// Runs clock comparisons: each node requests them, every voter reports its time, and the state machine computes the

@@ -1,8 +1,8 @@
 import Logging
+import MnemeStore
 import Raft
 import Retry
 import Service
-import Store
 
 /// Garbage-collects expired memories and records, purges old archived ones, and trims the history.
 ///

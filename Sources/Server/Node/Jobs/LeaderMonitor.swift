@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 import Synchronization
 
 /// Tracks recent elections and the state digest in the leader's heartbeats, for the node's status.

@@ -1,8 +1,8 @@
 import Logging
+import MnemeStore
 import Raft
 import Retry
 import Service
-import Store
 
 /// Migrates all stored rows to the format of feature level 3. The leader proposes one batch of rows (a step) at a time,
 /// as ordinary writes.

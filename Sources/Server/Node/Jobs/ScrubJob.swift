@@ -1,9 +1,9 @@
 import Dispatch
 import Logging
+import MnemeStore
 import Raft
 import Retry
 import Service
-import Store
 import Synchronization
 
 /// Removes erased text from this node's files, and reports its progress through the log.

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Retry
-import Store
 
 /// The node operations that `MembershipService` needs, as a protocol so that the service can be tested without a node.
 ///

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 
 /// The local Raft core's view of the cluster's members at one moment. It converts to a `MembershipView` without
 /// contacting other nodes.

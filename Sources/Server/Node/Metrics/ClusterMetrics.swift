@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 
 /// The node's counters and gauges in Prometheus text format 0.0.4.
 enum ClusterMetrics {

@@ -1,8 +1,8 @@
 import API
 import Foundation
+import MnemeStore
 import Raft
 import Service
-import Store
 import Version
 
 /// The metrics that the alert rules use: leadership, members, clock, disk latency, retention and the process itself.

@@ -1,11 +1,11 @@
 import Foundation
 import Logging
+import MnemeStore
 import NIOCore
 import NIOPosix
 import Operations
 import Raft
 import Service
-import Store
 
 /// Embeds memories and the texts of records in the background after their writes were acknowledged, and completes
 /// changes of the embedding model.

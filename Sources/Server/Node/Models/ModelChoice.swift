@@ -1,8 +1,8 @@
 import Embedding
 import Foundation
 import Logging
+import MnemeStore
 import Operations
-import Store
 
 /// Lets a `TextEmbedder` serve as the node's embedding model.
 extension TextEmbedder: TextEmbedding {

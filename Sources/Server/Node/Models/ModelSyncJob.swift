@@ -1,9 +1,9 @@
 import Dispatch
 import Logging
+import MnemeStore
 import Operations
 import Raft
 import Service
-import Store
 
 /// Keeps a running node on the cluster's embedding model, and reports to the cluster which models the node has.
 ///

@@ -1,9 +1,9 @@
 import Embedding
 import Logging
+import MnemeStore
 import Operations
 import Retry
 import Service
-import Store
 import Synchronization
 
 /// The models that a node can load while it runs.

@@ -1,5 +1,5 @@
 import Foundation
-import Store
+import MnemeStore
 
 /// Divides the process's file descriptors between clients and the node itself.
 ///

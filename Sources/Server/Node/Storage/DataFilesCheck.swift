@@ -1,7 +1,7 @@
 import Dispatch
 import Glibc
+import MnemeStore
 import Service
-import Store
 import Synchronization
 
 /// Ends the process if the node's files are removed, moved or replaced.

@@ -1,5 +1,5 @@
+import MnemeStore
 import Raft
-import Store
 
 /// Replaces a damaged data directory with an empty one, for a node that the cluster has added as its replacement.
 ///

@@ -1,10 +1,10 @@
 import Dispatch
 import Foundation
 import Logging
+import MnemeStore
 import Raft
 import RaftAdapter
 import Service
-import Store
 
 /// Measures a data directory's disk usage: at start-up to set its budget, and later for the status and the metrics.
 struct NodeStorage: Sendable {

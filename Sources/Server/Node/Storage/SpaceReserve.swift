@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Service
-import Store
 import Synchronization
 
 /// Refuses writes that add data while the disk still has room for the commands that remove data.

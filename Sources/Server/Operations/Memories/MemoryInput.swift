@@ -1,7 +1,7 @@
 // The input for creating or updating a memory: its fields, their defaults and the order of validation.
 
 import JSON
-import Store
+import MnemeStore
 
 /// The default TTL of each tier, used when a request sets no expiry.
 public struct TimeToLive: Hashable, Sendable {

@@ -1,5 +1,5 @@
 import JSON
-import Store
+import MnemeStore
 
 /// Validation of links, agents, subscriptions, consolidations and imported rows.
 ///

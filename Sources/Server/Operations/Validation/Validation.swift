@@ -1,5 +1,5 @@
 import JSON
-import Store
+import MnemeStore
 
 /// Validates the fields of a memory, using the error messages of v0.6.3.
 ///

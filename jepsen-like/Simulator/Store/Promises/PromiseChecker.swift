@@ -1,5 +1,5 @@
 import JSON
-import Store
+import MnemeStore
 
 /// A guarantee that the store makes to its users.
 public enum Promise: String, CaseIterable, Sendable {

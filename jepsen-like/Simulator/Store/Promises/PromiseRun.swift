@@ -1,7 +1,7 @@
+import MnemeStore
 import Raft
 import RaftAdapter
 import Simulator
-import Store
 
 /// Runs a user workload against one store while clocks are wrong, and checks it with a `PromiseChecker`.
 ///

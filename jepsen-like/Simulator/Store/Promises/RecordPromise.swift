@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Checks a write to records against the records before and after it.
 ///

@@ -1,4 +1,4 @@
-import Store
+import MnemeStore
 
 /// Checks that a search sees the effect of one log entry: it finds a memory by its new text, and not by the text that
 /// the entry replaced or deleted.

@@ -1,6 +1,6 @@
+import MnemeStore
 import Raft
 import Simulator
-import Store
 
 /// The clocks of three nodes. A clock can be wrong by minutes to years, either briefly or permanently.
 ///
