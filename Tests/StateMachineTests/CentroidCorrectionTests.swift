@@ -35,7 +35,9 @@ import Testing
         #expect(try Self.hits(chatter: 30, other: Self.answer, ranking: .vector)[10].memory.id == "other")
     }
 
-    @Test(arguments: [(0.0, true, "sea", 0.25), (3, true, "sea", 0.5), (0, false, "sea", 0.5), (0, true, "море", 0.5)])
+    @Test(arguments: [
+        (0.4, true, "sea", 0.25), (3, true, "sea", 0.5), (0.4, false, "sea", 0.5), (0.4, true, "море", 0.5),
+    ])
     func `words weigh less among unlike rows, if the model reads the query`(
         common: Float, isModelEnglish: Bool, word: String, weight: Double
     ) throws {

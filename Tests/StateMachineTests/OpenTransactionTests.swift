@@ -49,11 +49,10 @@ import Testing
         try test.raise(to: FeatureLevel.max)
         try applyLeavingOpen(
             .remember(RememberCommand(store: storing("a", namespace: "n"), caller: "c", pendingID: "p")))
-        for (namespace, staysOpen) in [("other", true), ("n", false)] {
-            let reach = RecallReach(RecallQuery(context: "", namespace: namespace), readable: nil)
-            let isSeen = try test.store.readIfIdle(within: try #require(reach)) { _ in true } == nil
-            #expect(test.store.hasOpenTransaction)
-            #expect(isSeen != staysOpen)
+        #expect(test.store.hasOpenTransaction)
+        for (namespace, needsCommit) in [("other", false), ("n", true)] {
+            let reach = try #require(RecallReach(RecallQuery(context: "", namespace: namespace), readable: nil))
+            #expect(test.store.writerLock.announceRecall(within: reach).needsCommit == needsCommit)
         }
     }
 

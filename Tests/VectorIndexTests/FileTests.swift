@@ -175,7 +175,7 @@ import Testing
         bytes[8] = 1
         bytes.replaceSubrange(508..<512, with: VectorIndexFile.Header.checksumBytes(bytes[..<508]))
         try Data(bytes).write(to: URL(fileURLWithPath: path))
-        #expect(throws: VectorIndexError.incompatible("it has format version 1, but this build uses 2")) {
+        #expect(throws: VectorIndexError.incompatible("it has format version 1, but this build uses 3")) {
             try VectorIndexFile.open(path)
         }
         #expect(throws: VectorIndexError.self) {

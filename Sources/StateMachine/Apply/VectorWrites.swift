@@ -47,8 +47,15 @@ extension ApplyContext {
         guard !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content) else {
             return
         }
-        try removePassages(row)
-        if meta.has(.attachedVectorsArePassages) || attachedVectors(of: memory) == nil { try removeVector(row) }
+        // Attached vectors replace those of their model in one step, so that no search misses the row.
+        let attachedModel = attachedVectors(of: memory)?.model
+        if let attachedModel, meta.has(.attachedVectorsArePassages) {
+            try removePassages(row, except: attachedModel)
+            if try vectorModel(row)?.hasSameBytes(as: attachedModel) == false { try removeVector(row) }
+        } else {
+            try removePassages(row)
+            if attachedModel == nil { try removeVector(row) }
+        }
         try storeAttachedVectors(of: memory, row: row)
     }
 
@@ -120,10 +127,12 @@ extension ApplyContext {
         return true
     }
 
-    private func removePassages(_ row: Int64) throws(StoreError) {
+    private func removePassages(_ row: Int64, except kept: String? = nil) throws(StoreError) {
         guard meta.has(.embeddingModels) else { return }
         let sql = "SELECT model FROM passages WHERE row = ?1 ORDER BY model"
-        for model in try rows(sql, [.integer(row)], { $0.text(0) }) { _ = try removeVectors(row, of: model) }
+        for model in try rows(sql, [.integer(row)], { $0.text(0) }) where kept?.hasSameBytes(as: model) != true {
+            _ = try removeVectors(row, of: model)
+        }
     }
 
     private func removeVector(_ row: Int64) throws(StoreError) {

@@ -82,7 +82,7 @@ private final class RecordingEmbedder: TextEmbedding {
         try await withOperations(level: level) { operations, service in
             let texts = ["We deploy on Tuesdays", "We deploy on Fridays"]
             let first = try await remember(texts[0], operations)
-            #expect(try await remember(texts[1], operations)?.related.map(\.id) == [first?.id])
+            #expect(try await remember(texts[1], operations)?.related.map(\.id) == [first?.id ?? ""])
             #expect(embedder.texts.withLock { $0 } == texts)
             #expect(service.submitted.count { $0.vectors != nil } == (level == FeatureLevel.max ? 2 : 0))
         }
@@ -95,7 +95,7 @@ private final class RecordingEmbedder: TextEmbedding {
             defer { embedder.gate.leave() }
             let second = try await remember("We deploy on Fridays", operations)
             #expect(second?.isNew == true)
-            #expect(second?.related.map(\.id) == [first?.id])
+            #expect(second?.related.map(\.id) == [first?.id ?? ""])
         }
     }
 

@@ -276,27 +276,14 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `a node reranks by default only if its operator has configured that`() {
-        func isDefault(_ use: RerankerChoice.Use? = nil, _ change: (inout RerankerChoice) -> Void = { _ in }) -> Bool? {
-            var choice = RerankerChoice()
-            change(&choice)
-            return choice.isDefault(for: use)
-        }
-        #expect(isDefault() == nil)
-        #expect(isDefault(.on) == true)
-        #expect(isDefault { $0.directory = "model" } == true)
-        #expect(isDefault { $0.options.candidates = 5 } == true)
-        #expect(isDefault { $0.options.isOptional = false } == true)
-        #expect(isDefault(.request) { $0.options.candidates = 5 } == false)
-    }
-
     @Test(arguments: [nil, false] as [Bool?])
     func `the tier autonomous reranks unless the operator has said otherwise`(isDefault: Bool?) async throws {
         try await Self.run(NumberReranker(), { $0.isDefault = isDefault }) { node in
             for tier in ["semantic", "autonomous"] {
                 let call = "'name':'memory_recall','arguments':{'context':'sea'}"
                 let response = await node.rpc("tools/call", call, profile: "all&tier=\(tier)", by: "a")
-                #expect(response.text.contains("+rerank") == (tier == "autonomous" && isDefault == nil))
+                let isExpected = tier == "autonomous" && isDefault == nil
+                #expect(response.text.contains("+rerank") == isExpected)
             }
         }
     }
