@@ -7,6 +7,12 @@ import StoreAccess
 
 /// The options of the commands that erase, with their confirmation and their report of progress.
 struct ErasureArguments: ParsableArguments {
+    /// Stands for several erasures, which then get one line.
+    struct Subject {
+        let text: String
+        let isEmpty: Bool
+    }
+
     /// A member that has not responded to the leader for this long is reported as down.
     private static let silenceMilliseconds: UInt64 = 3_000
 
@@ -48,8 +54,7 @@ struct ErasureArguments: ParsableArguments {
     }
 
     /// Waits for erasures that have started and prints their state. It fails if they do not finish in time.
-    /// - Parameter subject: Stands for all of the erasures, which then get one line.
-    func follow(_ started: [ErasureReport], _ cluster: MemoryClient, as subject: String? = nil) async throws {
+    func follow(_ started: [ErasureReport], _ cluster: MemoryClient, as subject: Subject? = nil) async throws {
         var reports = started
         if isWaiting {
             let start = ContinuousClock.now
@@ -104,7 +109,7 @@ struct ErasureArguments: ParsableArguments {
         return nodes + shards
     }
 
-    func show(_ reports: [ErasureReport], _ cluster: MemoryClient, isStatus: Bool, as subject: String? = nil) async {
+    func show(_ reports: [ErasureReport], _ cluster: MemoryClient, isStatus: Bool, as subject: Subject? = nil) async {
         guard !client.json else {
             let document: JSONValue = [
                 "erasures": .array(reports.map { $0.document.adding("shard", $0.shard.map(JSONValue.string)) })
@@ -112,7 +117,8 @@ struct ErasureArguments: ParsableArguments {
             return print(document.text)
         }
         if reports.isEmpty { print("nothing has been erased") }
-        if let subject { print("\(reports.allSatisfy(\.isComplete) ? "erased" : "erasing"): \(subject)") }
+        let state = reports.allSatisfy(\.isComplete) ? "erased" : "erasing"
+        if let subject { print("\(subject.isEmpty ? "nothing to erase" : state): \(subject.text)") }
         let erased = Set(reports.map(\.id))
         for report in reports {
             if subject == nil { showState(of: report) }

@@ -36,11 +36,32 @@ struct NamespaceErasure {
             MemoryOutput.warn("not erased: \(id), which was derived from an erased memory")
         }
         for list in lists { MemoryOutput.warn(list["warning"]?.stringValue) }
-        if all("ids").isEmpty, all("moved").isEmpty, records == 0 {
+        warnOfSimilarPlaces(in: lists)
+        let isEmpty = all("ids").isEmpty && records == 0
+        if isEmpty, all("moved").isEmpty {
             MemoryOutput.warn("\(namespace) had no memory and no live record; check its spelling")
         }
         let subject = "\(namespace) (\(all("ids").count) memories and requests, \(records) live records)"
-        try await arguments.follow(reports, cluster, as: subject)
+        try await arguments.follow(reports, cluster, as: .init(text: subject, isEmpty: isEmpty))
+    }
+
+    private func warnOfSimilarPlaces(in lists: [JSONValue]) {
+        var commands = lists.flatMap { $0.texts("similar_namespaces") }.map {
+            ("the namespace \($0)", "mneme erase --namespace=\($0.shellWord)")
+        }
+        for labels in lists.flatMap({ $0.rows("similar_spaces") }) {
+            let space = RecordsCommand.Space(labels: labels.arrayValue?.compactMap(\.stringValue) ?? []).text
+            // A dash would begin an option.
+            let argument = space.hasPrefix("-") ? labels.text : space
+            commands.append(("the records in \(space)", "mneme records erase \(argument.shellWord) --subtree --labels"))
+        }
+        var shown = Set<[UInt8]>()
+        for (place, command) in commands where shown.insert(Array(command.utf8)).inserted {
+            MemoryOutput.warn("not erased: \(place), under a similar name. If that is the same person, run: \(command)")
+        }
+        if lists.contains(where: { $0["similar_namespaces"] == nil }) {
+            MemoryOutput.warn("a node runs an earlier release, which does not look for data under similar names")
+        }
     }
 
     /// Each erasure but the last announces another, so that the shard's nodes rewrite their files once.

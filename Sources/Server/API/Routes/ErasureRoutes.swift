@@ -83,6 +83,8 @@ enum ErasureRoutes {
         let value = found.value
         let lists: JSONValue = [
             "ids": .strings(value.ids), "moved": .strings(value.moved), "derived": .strings(value.derived),
+            "similar_namespaces": .strings(value.similarNamespaces),
+            "similar_spaces": .array(value.similarSpaces.map { .strings($0.labels) }),
         ]
         let document = lists.adding("label_shards", value.labelShards.map { .strings($0) })
         return found.response(200, document.adding("warning", value.warning.map(JSONValue.string)))
@@ -151,6 +153,8 @@ private enum Shapes {
     static let erasable: Shape = [
         "ids": .texts, "moved": .texts.described("The memories that are now in another namespace."),
         "derived": .texts.described("Other memories that were made from them."), "warning?": .text,
+        "similar_namespaces?": .texts.described("Other spellings of the namespace that still have a text."),
+        "similar_spaces?": Shape.list(.texts).described("Prefixes of other records that may be of the same person."),
         "label_shards?": labelShards,
     ]
 

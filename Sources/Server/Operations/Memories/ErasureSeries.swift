@@ -4,9 +4,12 @@ public struct ErasableIDs: Sendable {
     /// The memories that were in the subtree, and are now in another namespace.
     public var moved: [String] = []
     public var derived: [String] = []
+    /// The first places outside the subtree whose names resemble its root.
+    public var similarNamespaces: [String] = []
+    public var similarSpaces: [RecordSpace] = []
     /// In a fleet, the shards that may have records of the subtree, or their labels.
     public var labelShards: [String]?
-    /// Names the shards that `derived` does not cover.
+    /// Names the shards that `derived` does not cover, and counts the similar places that are not listed.
     public var warning: String?
 }
 
@@ -29,6 +32,7 @@ struct LastNamespacesCall: ShardCall {
 extension MemoryOperations {
     /// The store remembers no more erasures than this.
     private static let erasableMax = 100_000
+    private static let similarMax = 100
 
     /// Returns the ids that can be erased in a namespace and below it. In a fleet, each shard lists its own.
     public func erasableIDs(
@@ -59,6 +63,16 @@ extension MemoryOperations {
             }
         }
         if !found.ids.isEmpty { (found.derived, found.warning) = try await derivedIDs(from: found.ids, caller) }
+        let (namespaces, spaces) = try await read("similar names", caller) { reader throws(StoreError) in
+            (try reader.namespaces(resembling: namespace), try reader.spaces(resembling: namespace))
+        }.value
+        found.similarNamespaces = Array(namespaces.prefix(Self.similarMax))
+        found.similarSpaces = Array(spaces.prefix(Self.similarMax))
+        if max(namespaces.count, spaces.count) > Self.similarMax {
+            let warning =
+                "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed."
+            found.warning = [found.warning, warning].compactMap(\.self).joined(separator: " ")
+        }
         return named.with(found)
     }
 

@@ -1,0 +1,73 @@
+import Foundation
+
+/// The places outside a subtree that may hold data of the same person.
+///
+/// A name is similar if some of its parts in a row spell the subtree's root, apart from case, Unicode form and percent
+/// escapes. Each place is cut after those parts, so that erasing its subtree erases nobody else's data.
+extension StoreReader {
+    /// The first labels of the adapters' default roots. Programs put a user's bare id somewhere below those.
+    private static let adapterLabels: Set = ["anthropic", "crewai", "langgraph", "openai_agents", "pydantic_ai"]
+
+    /// Returns the namespaces with a similar name that still have a text, in order.
+    public func namespaces(resembling root: String) throws(StoreError) -> [String] {
+        var found = Set<[UInt8]>()
+        let wanted = Self.folded(root)
+        let own = NamespaceSet(subtree: root)
+        try database.scan(
+            """
+            SELECT namespace FROM memories UNION SELECT namespace FROM archive UNION SELECT namespace FROM pending
+            UNION SELECT namespace FROM changes WHERE title IS NOT NULL AND namespace IS NOT NULL
+            """, []
+        ) { row in
+            let namespace = row.text(0)
+            let parts = namespace.unicodeScalars.split(separator: "/").map(String.init)
+            if own?.contains(namespace) == false, let start = Self.start(of: parts, through: wanted) {
+                found.insert(Array(start.joined(separator: "/").utf8))
+            }
+            return true
+        }
+        return found.sorted { $0.lexicographicallyPrecedes($1) }.map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// Returns the spaces of records with a similar name, and the adapters' spaces that have the root's last part.
+    public func spaces(resembling root: String) throws(StoreError) -> [RecordSpace] {
+        guard database.has(.records) else { return [] }
+        let wanted = Self.folded(root)
+        let own = NamespaceSet(subtree: root)
+        let person = Self.folded(root.unicodeScalars.split(separator: "/").last.map(String.init) ?? root)
+        var found: [RecordSpace] = []
+        try database.scan("SELECT path FROM record_spaces ORDER BY path", []) { row in
+            let space = RecordSpace(path: row.blob(0))
+            let labels = space.labels
+            guard let first = labels.first, first != root, own?.contains(space.namespace) == false else { return true }
+            var start = Self.start(of: labels, through: wanted)
+            if start == nil, Self.adapterLabels.contains(first) {
+                start = Self.start(of: Array(labels.dropFirst()), through: person).map { [first] + $0 }
+            }
+            if let similar = start.map({ RecordSpace($0) }), found.last != similar { found.append(similar) }
+            return true
+        }
+        return found
+    }
+
+    /// Returns the shortest beginning of a name whose last parts spell `wanted`.
+    private static func start(of parts: [String], through wanted: String) -> [String]? {
+        var spelled = ""
+        var boundaries = Set<Int>()
+        for (index, part) in parts.enumerated() {
+            boundaries.insert(spelled.utf8.count)
+            spelled += folded(part)
+            // An escaped slash within a part is no boundary.
+            if spelled.hasSuffix(wanted), boundaries.contains(spelled.utf8.count - wanted.utf8.count) {
+                return Array(parts[...index])
+            }
+            spelled += "/"
+        }
+        return nil
+    }
+
+    private static func folded(_ name: String) -> String {
+        ComposedText.of(
+            (name.utf8.contains(UInt8(ascii: "%")) ? name.removingPercentEncoding ?? name : name).lowercased())
+    }
+}
