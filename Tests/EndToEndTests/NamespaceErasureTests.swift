@@ -55,6 +55,9 @@ struct NamespaceErasureTests {
                 mneme records put org/ann/quokka key '"quokka"'
                 mneme records put org/wombat key 1
                 mneme fleet move org --to s2
+                mneme export -n org/ann > ann.json
+                jq -e '[.memories[].content, .records[].key] == ["quokka", "key"]' ann.json
+                mneme import ann.json --skip-removed
                 mneme erase --namespace org/ann --yes 2> said
                 grep "not erased: $id" said
                 mneme get $id
@@ -74,6 +77,55 @@ struct NamespaceErasureTests {
               -d '{"more":true}' | jq -e '.nodes[0].state == "not started"'
             until says ^erased mneme erase --status; do sleep 1; done
             lacks uokka ~/n1
+            """#)
+    }
+
+    @Test func `other spellings and the spaces of adapters are named with commands that erase them`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            for name in users/ann@example.com users/ann%40example.com/chat users/Ann@example.com; do
+              mneme remember -n $name quokka
+            done
+            mneme delete $(mneme list -n users/Ann@example.com --json | jq -r '.memories[0].id')
+            for space in langgraph/store/users/ann@example.com/facts langgraph/store/memories/ann@example.com \
+              anthropic/memory/ann@example.com; do
+              mneme records put $space key '"quokka"'
+            done
+            mneme remember -n users/ann%40example.com%2Fother wombat
+            mneme remember -n users/joann@example.com wombat
+            mneme records put langgraph/store/users/joann@example.com key '"wombat"'
+            says '^erased: ' mneme erase --namespace users/ann@example.com --yes
+            sed -n 's/.*not erased.* run: \(.*\)/\1 --yes/p' said > commands
+            [ $(wc -l < commands) = 5 ]
+            source commands
+            lacks uokka ~/n1
+            [ $(mneme export | jq '[.memories[], .records[]] | length') = 3 ]
+            mneme erase --namespace users/ann@example.com --yes 2>&1 | lacks 'not erased'
+            says '^nothing to erase: ' mneme erase --namespace joann@example.com --yes
+            grep 'not erased: the namespace users/joann' said
+            """#)
+    }
+
+    @Test func `an export of a namespace has its subtree, as far as the key may read it`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            for name in users/ann users/ann/chat users/anna users; do
+              mneme remember -n $name "live $name"
+              mneme forget $(mneme remember -n $name "archived $name" --json | jq -r .id)
+              mneme records put $name key "\"$name\""
+            done
+            places() {
+              mneme export "$@" |
+                jq -r '[(.memories[], .archived[]).namespace, (.records[]?.json | fromjson)] | sort | join(" ")'
+            }
+            [ "$(places -n users/ann)" = "$(echo users/ann{,,} users/ann/chat{,,})" ]
+            says 'ann has no memory' mneme export -n ann
+            mneme export -n users/ann > ann.json
+            lacks anna ann.json
+            admin=$(mneme keys create --agent ada --may admin)
+            key=$(mneme keys create --api-key $admin --agent bob --may read --in users/ann --in 'users/anna/**')
+            [ "$(places -n users/ann --api-key $key)" = "$(echo users/ann{,,})" ]
+            [ "$(places -n users --api-key $key)" = "$(echo users/ann{,,} users/anna{,,})" ]
             """#)
     }
 }

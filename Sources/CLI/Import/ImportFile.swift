@@ -50,7 +50,9 @@ package enum ImportFile {
             throw ToolError("\(path) is compressed: unpack it first. For an export of conversations, use `mneme mine`")
         }
         let text = WrittenText.utf8(bytes)
-        if text.isEmpty { throw ToolError("\(path) is neither a database nor a JSON export: it is empty") }
+        if text.allSatisfy({ " \t\r\n".utf8.contains($0) }) {
+            throw ToolError("\(path) is neither a database nor a JSON export: it is empty")
+        }
         // An encrypted database looks like random bytes from the start, so it contains control characters.
         let isBinary = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
         if !isBinary, let line = firstInvalidLine(text) {
@@ -76,11 +78,12 @@ package enum ImportFile {
         let text = Array(String(decoding: WrittenText.utf8(head), as: UTF8.self).utf8)
         do {
             let value = try JSONValue.parse(text)
-            return value["memories"] == nil && value["content"] != nil
+            return value["memories"] == nil
+                && value.objectValue?.members.contains { WrittenText.trimmed($0.key).lowercased() == "content" } == true
         } catch {
             if error.kind == .unexpectedEnd, head.count == headBytes { return false }
             // The file is no valid export. Its text before the second row decides which errors describe it best.
-            let start = text.drop { $0 <= 0x20 }
+            let start = Array(String(decoding: text, as: UTF8.self).lowercased().utf8).drop { $0 <= 0x20 }
             let first = start[..<(start.firstRange(of: "\n{".utf8)?.lowerBound ?? start.endIndex)]
             if start.first == UInt8(ascii: "[") || first.contains(0) { return false }
             let fields = first[..<(first.firstRange(of: #""content""#.utf8)?.lowerBound ?? first.endIndex)]

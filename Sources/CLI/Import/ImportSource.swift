@@ -39,7 +39,7 @@ struct JSONImportSource: ImportSource {
     private var offsets: [ImportTable: Int] = [:]
     /// The records, if they were taken out of the export before it was parsed.
     var spool: RecordSpool?
-    let leftOut: [String] = []
+    let leftOut: [String]
     let warnings: [String] = []
 
     init(_ bytes: [UInt8], path: String) throws(ToolError) {
@@ -72,6 +72,12 @@ struct JSONImportSource: ImportSource {
             if let list = value[table.rawValue]?.arrayValue, !list.isEmpty { found[table] = list }
         }
         rows = found
+        leftOut = (value.objectValue?.members ?? []).compactMap { member in
+            guard ImportTable(rawValue: member.key) == nil, let list = member.value.arrayValue, !list.isEmpty else {
+                return nil
+            }
+            return "\(list.count) rows of the unknown list '\(member.key.prefix(40))'"
+        }
     }
 
     var counts: [(table: ImportTable, rows: Int)] {

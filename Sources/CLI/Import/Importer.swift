@@ -21,6 +21,8 @@ public struct Importer: Sendable {
         /// One line for each row that was cleaned, replaced or skipped.
         public var notes: [String] = []
         public var warnings: [String] = []
+        /// The ids of the memories that had been removed from the cluster, and are back.
+        public var broughtBack: [String] = []
         /// Rows sent, by table.
         public var sent: [(table: String, rows: Int)] = []
         /// The first errors, of `errorCount` in all.
@@ -65,6 +67,8 @@ public struct Importer: Sendable {
     private let client: MemoryClient
     /// The conflict policy: `newer`, `replace` or `skip`. If nil, the node's default applies.
     private let onConflict: String?
+    /// Whether to leave out the memories that were deleted, erased or archived in the cluster.
+    public var skipsRemoved = false
 
     /// Creates an importer for the cluster at `endpoints`.
     /// - Parameters:
@@ -100,6 +104,8 @@ public struct Importer: Sendable {
         var merged: [[UInt8]: String] = [:]
         var splitter = ImportSplitter(client)
         let run = String(UInt64.random(in: 0...UInt64.max), radix: 16)
+        // An earlier release would ignore the option, so an empty batch goes first.
+        if skipsRemoved { _ = try await send(.memories, Batch(), version: nil, key: "import-\(run)", &report) }
         for (table, total) in source.counts {
             var sent = 0
             while true {
@@ -194,7 +200,7 @@ public struct Importer: Sendable {
         if let version { body += #","format_version":\#(version)"#.utf8 }
         body += "}".utf8
         let request = ClientRequest(
-            method: "POST", target: "/cluster/v1/import",
+            method: "POST", target: "/cluster/v1/import" + (skipsRemoved ? "?skip_removed=true" : ""),
             headers: batch.shard.map { [ClientRequest.Header("X-Mneme-Shard", $0)] } ?? [], body: body,
             idempotencyKey: key)
         let result: MemoryClient.Answer
@@ -211,18 +217,16 @@ public struct Importer: Sendable {
                 """
             )
         }
-        do {
-            let value = try JSONValue.parse(result.response.bodyBytes)
-            report.memories += value["imported"]?.integerValue ?? 0
-            report.links += value["links"]?.integerValue ?? 0
-            report.add(value)
-            let errors = value["errors"]?.arrayValue?.compactMap(\.stringValue) ?? []
-            for error in errors { report.add(error: error) }
-            let merged = value["merged"]?.objectValue?.members ?? []
-            return merged.compactMap { member in member.value.stringValue.map { (member.key, $0) } }
-        } catch {
+        let value: JSONValue
+        do { value = try JSONValue.parse(result.response.bodyBytes) } catch {
             throw ToolError("\(result.endpoint) returned invalid JSON: \(error)")
         }
+        if skipsRemoved, value["brought_back"] == nil {
+            throw ToolError("the import stopped: \(result.endpoint) runs an earlier release, without --skip-removed")
+        }
+        report.add(value)
+        let merged = value["merged"]?.objectValue?.members ?? []
+        return merged.compactMap { member in member.value.stringValue.map { (member.key, $0) } }
     }
 }
 
@@ -234,8 +238,19 @@ extension Importer.Report {
 
     package mutating func add(note: String) { if notes.count < Importer.linesMax { notes.append(note) } }
 
-    /// Adds the counts and notes of one response.
+    /// Adds the counts and messages of one response.
     fileprivate mutating func add(_ result: JSONValue) {
+        memories += result["imported"]?.integerValue ?? 0
+        links += result["links"]?.integerValue ?? 0
+        for error in result.texts("errors") { add(error: error) }
+        for row in result["brought_back"]?.arrayValue ?? [] {
+            func text(_ key: String) -> String { row[key]?.stringValue ?? "" }
+            broughtBack.append(text("id"))
+            guard warnings.count < Importer.linesMax else { continue }
+            let removal = row["was"] == "archived" ? "forgotten or archived" : "deleted or erased"
+            warnings.append(
+                "brought back '\(text("title"))' in \(text("namespace")) (\(text("id"))), which was \(removal) here")
+        }
         if let counted = result["records"] { records = Self.sum(records, counted) }
         guard result["created"] != nil else { return }
         counts = Self.sum(counts, result)

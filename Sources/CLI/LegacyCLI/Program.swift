@@ -60,13 +60,13 @@ public enum Program {
         MemoryCommands.update, MemoryCommands.promote, MemoryCommands.link, MemoryCommands.resolve,
         LifecycleCommands.consolidate, LifecycleCommands.autoConsolidate,
         LifecycleCommands.collect, LifecycleCommands.archive, QueryCommands.stats, QueryCommands.namespaces,
-        TransferCommands.export, MineCommand.command, AgentCommands.agents, AgentCommands.pending,
+        MineCommand.command, AgentCommands.agents, AgentCommands.pending,
         CuratorCommand.command, ShellCommand.command, BenchCommand.command,
     ]
     private static let legacyOnly: [Subcommand] = [
         MemoryCommands.store, MemoryCommands.get, MemoryCommands.delete, QueryCommands.recall, QueryCommands.search,
         LifecycleCommands.forget, QueryCommands.list, TransferCommands.importing, TransferCommands.sync,
-        BackupCommands.backup,
+        TransferCommands.legacyExport, BackupCommands.backup,
         BackupCommands.restore, ServerCommands.mcp, ServerCommands.serve, ServerCommands.syncDaemon,
         Subcommand(
             "completions", "Print the completion script for a shell",
@@ -81,7 +81,8 @@ public enum Program {
         "ai-memory", "Memory for AI agents: Mneme with the command line of ai-memory v0.6.3",
         database + common + connection, actions: (legacyOnly + shared).sorted { $0.name < $1.name }, otherwise: nil)
     private static let mneme = Subcommand(
-        "mneme", "", common + connection, actions: shared + [LifecycleCommands.forgetWithID], otherwise: nil)
+        "mneme", "", common + connection, actions: shared + [LifecycleCommands.forgetWithID, TransferCommands.export],
+        otherwise: nil)
 
     /// Returns the declaration of a command that both programs have, such as `["archive", "list"]`.
     package static func sharedCommand(at path: [String]) -> Subcommand {

@@ -5,26 +5,31 @@ import Import
 import JSON
 import Posix
 
-/// Imports JSON Lines one batch at a time, and prints each problem with its line as soon as it is known.
+/// Imports JSON Lines one batch at a time, and prints each new problem with its line as soon as it is known.
 package struct LineImporter {
     private static let batchBytesMax = 4 << 20
+    private static let otherNamesMax = 100
 
     private let store: StoreClient
     private let onConflict: String?
-    private let importer: Importer
+    private var importer: Importer
     private let progress: ProgressLine
     private var batch: [(row: JSONValue, line: Int, isNamed: Bool)] = []
     private var batchBytes = 0
     private var sentCount = 0
     private var counts = Importer.Counts()
     private var report = Importer.Report()
+    private var errors = RepeatedMessages()
+    /// The fields that went into the metadata of some row.
+    private var otherNames = Set<String>()
 
     /// - Parameter onConflict: By default no memory is replaced, since a row without a date always looks newer.
-    package init(_ store: StoreClient, onConflict: String?, progress: ProgressLine) {
+    package init(_ store: StoreClient, onConflict: String?, skipsRemoved: Bool, progress: ProgressLine) {
         self.store = store
         self.onConflict = onConflict
         self.progress = progress
         importer = Importer(store.endpoints, onConflict: onConflict ?? "skip", options: store.options)
+        importer.skipsRemoved = skipsRemoved
     }
 
     /// - Parameter defaultNamespace: Called at most once, for the first row that has no namespace.
@@ -37,10 +42,7 @@ package struct LineImporter {
         let now = Now.text
         while let value = nextValue(of: &lines) {
             let line = ImportedLine(value, author: author, now: now)
-            guard line.problems.isEmpty else {
-                fail("line \(lines.recordLine): " + line.problems.joined(separator: "; "))
-                continue
-            }
+            guard accepts(line, number: lines.recordLine) else { continue }
             var row = line.row
             if row["namespace"] == nil, namespace == nil { namespace = try await defaultNamespace() }
             row["namespace"] = row["namespace"] ?? .optional(namespace)
@@ -53,9 +55,29 @@ package struct LineImporter {
             progress.show(total > 0 ? "importing" : "\(sentCount) rows imported", done: done, of: total)
         }
         try await sendBatch()
+        for line in errors.summary { progress.note("error: " + line) }
         report.counts = counts
         report.sent = [(ImportTable.memories.rawValue, sentCount)]
         return report
+    }
+
+    /// Reports the problems of a line, or else its fields that are new in the metadata.
+    private mutating func accepts(_ line: ImportedLine, number: Int) -> Bool {
+        let newNames = line.otherNames.filter { !otherNames.contains($0) }
+        // Such a row would be shown to the readers of another namespace.
+        let misspelled = newNames.filter { Spelling.nearest(to: $0.lowercased(), in: ["namespace"]) != nil }
+        let problems = line.problems + misspelled.map { "unknown field '\($0)': did you mean namespace?" }
+        guard problems.isEmpty else {
+            fail(problems.joined(separator: "; "), line: number)
+            return false
+        }
+        for name in newNames where otherNames.count < Self.otherNamesMax {
+            otherNames.insert(name)
+            let note = "the field '\(name.prefix(80))' goes into metadata"
+            progress.note("note: " + note)
+            report.add(note: note)
+        }
+        return true
     }
 
     private mutating func nextValue(of lines: inout RecordReader) -> JSONValue? {
@@ -69,11 +91,13 @@ package struct LineImporter {
         report.memories += result.memories
         counts.add(result.counts ?? Importer.Counts())
         sentCount += batch.count
+        report.broughtBack += result.broughtBack
+        report.warnings += result.warnings.prefix(max(0, Importer.rowsMax - report.warnings.count))
         // The node names a row by its id: at the start of an error, and in parentheses in a note.
         let rows = Dictionary(batch.map { ($0.row.string("id")[...], $0) }) { $1 }
         for error in result.errors {
             let id = error.prefix { $0 != ":" }
-            fail(rows[id].map { "line \($0.line)\(error.dropFirst(id.count))" } ?? error)
+            if let row = rows[id] { fail(String(error.dropFirst(id.count + 2)), line: row.line) } else { fail(error) }
         }
         for note in result.notes {
             let row = note.split { "()".contains($0) }.compactMap { rows[$0] }.last
@@ -88,6 +112,11 @@ package struct LineImporter {
         }
         batch = []
         batchBytes = 0
+    }
+
+    private mutating func fail(_ problem: String, line: Int) {
+        if errors.add(problem, line: line) { progress.note("error: line \(line): \(problem)") }
+        report.add(error: "line \(line): \(problem)")
     }
 
     private mutating func fail(_ message: String) {

@@ -189,13 +189,16 @@ package struct StoreClient: Sendable {
     }
 
     /// Prints an export. Its records come first, one per line, and are never all in memory.
-    package func printExport() async throws {
+    package func printExport(within namespace: String? = nil) async throws {
+        var query = QueryString()
+        query.add("namespace", namespace)
+        let target = namespace == nil ? "/api/v1/export" : "/api/v2/export" + query.text
         var hasRecords = false
-        let exports = try await onEachShard { store -> JSONValue in
+        let exports = try await onEachShard(within: namespace) { store -> JSONValue in
             // This read starts the local node or finds one that responds, which the download then uses.
             _ = try await store.get("/api/v1/memories?limit=0")
             var splitter = ExportSplitter()
-            try await store.client.download("/api/v1/export") { bytes in
+            try await store.client.download(target) { bytes in
                 var text: [UInt8] = []
                 for record in splitter.consume(bytes) {
                     text += (hasRecords ? ",\n    " : "{\n  \"records\": [\n    ").utf8 + record
@@ -209,6 +212,9 @@ package struct StoreClient: Sendable {
         guard Console.outputFailure == nil else { return }
         var rest = Self.joined(exports: exports).objectValue ?? JSONObject()
         rest["records"] = nil
+        if let namespace, !hasRecords, rest["memories"] == [], rest["archived"] == [] {
+            MemoryOutput.warn("\(namespace) has no memory and no record; check its spelling")
+        }
         let text = JSONValue.object(rest).pretty
         Console.write((hasRecords ? "\n  ]," + text.dropFirst() : text) + "\n")
     }

@@ -17,13 +17,13 @@ struct ImportSubcommand: AsyncParsableCommand {
             mneme import ~/.claude/ai-memory.db
             mneme import export.json --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
-            A line of JSON Lines needs only content, and may have date, namespace, tags and metadata. By default, it \
-            goes to the project's namespace and replaces no memory.
+            A line of JSON Lines needs only content, and may have date, namespace, tags and metadata. Other fields go \
+            into its metadata. By default, it goes to the project's namespace and replaces no memory.
 
             From a database, this imports memories, links with their validity, aliases, the archive and namespace \
             standards. From an export, it imports everything. If a different memory with the same id or title exists, \
             the more recently changed one wins unless --on-conflict says otherwise, and a replaced memory is archived. \
-            Repeating an import restores deleted memories and leaves the rest unchanged.
+            Repeating an import restores and names removed memories, and leaves the rest unchanged.
             """)
 
     @Argument(help: "The file, or - for JSON Lines or an export on standard input.")
@@ -36,6 +36,8 @@ struct ImportSubcommand: AsyncParsableCommand {
             "Which memory wins a conflict: newer (default), replace (the file's) or "
                 + "skip (the existing one; default for JSON Lines)."))
     var onConflict: String?
+    @Flag(help: "Leave out the memories that were deleted, erased or forgotten in this store.")
+    var skipRemoved = false
     @Option(name: .customLong("agent-id"), help: "Agent to act as in namespaces that have a policy.")
     var agentID: String?
     @OptionGroup var client: ClientArguments
@@ -58,7 +60,8 @@ struct ImportSubcommand: AsyncParsableCommand {
             switch try ImportFile.open(file) {
             case .tables(let source):
                 guard namespace == nil else { throw ToolError("--namespace is for JSON Lines; an export has its own") }
-                let importer = Importer(endpoints, onConflict: onConflict, options: options(agentID: agentID))
+                var importer = Importer(endpoints, onConflict: onConflict, options: options(agentID: agentID))
+                importer.skipsRemoved = skipRemoved
                 report = try await importer.run(source, cleansRows: true) { table, sent, total in
                     progress.show(table, done: sent, of: total, .rows)
                 }
@@ -66,7 +69,8 @@ struct ImportSubcommand: AsyncParsableCommand {
             case .lines(let lines, let position):
                 let agent = try CallerIdentity.agentID(flag: agentID)
                 let store = StoreClient(endpoints: endpoints, options: options(agentID: agent))
-                var importer = LineImporter(store, onConflict: onConflict, progress: progress)
+                var importer = LineImporter(
+                    store, onConflict: onConflict, skipsRemoved: skipRemoved, progress: progress)
                 report = try await importer.run(lines, author: store.agentOfKey(), position: position) {
                     let name = try await client.namespace(namespace)
                     if let problem = Validation.namespace(name) { throw ToolError(problem) }
@@ -79,6 +83,11 @@ struct ImportSubcommand: AsyncParsableCommand {
             throw ExitCode(ExitStatus.failure)
         }
         for warning in report.warnings { Console.error("warning: \(warning)") }
+        if !report.broughtBack.isEmpty {
+            Console.error(
+                "warning: \(report.broughtBack.count) removed memories are back. Remove them again if you do not want "
+                    + "them, and add --skip-removed to the next import")
+        }
         if isJSON {
             Console.write(Self.document(report).text + "\n")
         } else {
@@ -107,6 +116,7 @@ struct ImportSubcommand: AsyncParsableCommand {
             ("errors", strings(report.errors)), ("imported", .integer(Int64(report.memories))),
             ("left_out", strings(report.leftOut)), ("links", .integer(Int64(report.links))),
             ("notes", strings(report.notes)), ("warnings", strings(report.warnings)),
+            ("brought_back", strings(report.broughtBack)),
         ])
         for member in report.counts?.json.members ?? [] { document[member.key] = member.value }
         document["records"] = report.records.map { .object($0.json) }

@@ -62,9 +62,8 @@ struct Route: Sendable {
     /// Calls the handler. It applies `as_agent`, `partial` and warnings for all routes, so that no handler can forget them.
     func respond(to call: RouteCall) async throws -> APIResponse {
         let call = try call.query.text("as_agent").map { call.made(by: call.caller.viewing(from: $0)) } ?? call
-        guard isRead else { return try await call.reportingWarnings(handler) }
-        guard access == .read, call.operations.isInFleet else { return try await handler(call) }
-        return try await call.reportingMissingShards(handler)
+        guard access == .read, call.operations.isInFleet else { return try await call.reportingWarnings(handler) }
+        return try await call.reportingWarnings { try await $0.reportingMissingShards(handler) }
     }
 
     /// Returns the route with a body limit of `APIRequest.largeBodyBytesMax`.
@@ -96,6 +95,6 @@ struct Route: Sendable {
             ModelRoutes.all, MembershipRoutes.all, BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all,
             AuditRoutes.all, SubtreeRoutes.all, HistoryRoutes.all, WatchRoutes.all, FleetRoutes.all, ShardRoutes.all,
             FeedRoutes.all, RecordRoutes.all, ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
-            MoveRoutes.all, OpenAPIDocument.routes,
+            MoveRoutes.all, TransferRoutes.subtreeExport, OpenAPIDocument.routes,
         ].joined())
 }

@@ -7,13 +7,14 @@ import Operations
 extension RouteCall {
     private static let ignoredNamesMax = 10
 
-    /// Calls the handler of a write, and adds the warnings of its operation to the response.
+    /// Calls a handler, and adds the warnings of its operation to the response.
     func reportingWarnings(_ handler: Route.Handler) async throws -> APIResponse {
         let warnings = RequestWarnings()
         var caller = caller
         caller.warnings = warnings
         var response = try await handler(made(by: caller))
-        if !warnings.isEmpty { response.body = warnings.added(to: try JSONValue.parse(response.body)).encoded() }
+        guard !warnings.isEmpty, response.stream == nil else { return response }
+        response.body = warnings.added(to: try JSONValue.parse(response.body)).encoded()
         return response
     }
 

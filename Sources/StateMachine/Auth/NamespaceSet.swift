@@ -32,6 +32,22 @@ public struct NamespaceSet: Hashable, Sendable {
 
     public var isEmpty: Bool { names.isEmpty }
 
+    /// Returns the namespaces that are in both sets.
+    package func intersection(_ other: NamespaceSet) -> NamespaceSet {
+        var result = self
+        (result.patterns, result.names, result.roots) = ([], [], [])
+        for (own, limits) in [(self, other), (other, self)] {
+            for (name, pattern) in zip(own.names, own.patterns) where limits.contains(name) {
+                // The set has a whole subtree if it has a name in it that no pattern can spell.
+                let isSubtree = pattern.isSubtree && limits.contains(name + "/ ")
+                result.names.append(name)
+                result.patterns.append(Pattern(bytes: pattern.bytes, isSubtree: isSubtree))
+                if isSubtree { result.roots.append(name) }
+            }
+        }
+        return result
+    }
+
     /// The namespaces of the set. The ranges may overlap.
     package var ranges: [NamespaceRange] {
         zip(names, patterns).map { NamespaceRange(root: $0, isSubtree: $1.isSubtree) }

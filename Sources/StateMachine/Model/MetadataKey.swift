@@ -47,6 +47,8 @@ package enum MetadataKey {
     package static let minedTitle = "mined_title"
     /// The present date of a note.
     package static let minedDate = "mined_date"
+    /// The absolute path from which a note was last written.
+    package static let minedPath = "mined_path"
     /// The conversation or note that has the text. Only the miner reads the other `mined_` members.
     package static let minedID = "mined_id"
 
@@ -59,7 +61,7 @@ package enum MetadataKey {
     ]
 
     /// Whether a member is the caller's own, and so tells two facts with the same text apart. Level 14.
-    static func isDetail(_ key: String, value: JSONValue) -> Bool {
+    package static func isDetail(_ key: String, value: JSONValue) -> Bool {
         if key == kind { return value != .string(EntityRow.kind) }
         return !reserved.contains(key) && !["mined_", "mneme_"].contains { key.utf8.starts(with: $0.utf8) }
     }

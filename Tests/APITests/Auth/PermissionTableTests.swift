@@ -225,7 +225,9 @@ struct PermissionTableTests {
         if line == "DELETE /api/v2/subtrees" { return await node.call(line + "?pattern=else", by: agent) }
         if ["DELETE /fleet/v1/hold", "GET /fleet/v1/status"].contains(line) { return await node.call(line, by: agent) }
         if line.contains("/moves/") { return await node.call(line.replacing(last, with: "1"), by: agent) }
-        if line.contains("erasable") { return await node.call(line + "?namespace=vault", by: agent) }
+        if line.contains("erasable") || line.contains("v2/export") {
+            return await node.call(line + "?namespace=vault", by: agent)
+        }
         if line.contains("erasures") { return await node.call(line, by: agent) }
         if line.hasPrefix("GET"), ["history", "retention", "feed", "model"].contains(last) {
             return await node.call(aimed(line), by: agent)

@@ -228,7 +228,9 @@ def node(call):
     until("the erasure", lambda: call("getErasure", erasure=str(erasure))["complete"])
     call("eraseRecords", {"prefix": ["erased"], "key": "k", "wait_ms": 0})
     assert call("listErasures")["erasures"]
-    assert call("listErasable", namespace="nobody") == {"ids": [], "moved": [], "derived": []}
+    assert call("listErasable", namespace="nobody") == {
+        "ids": [], "moved": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
+    assert call("exportNamespace", namespace="nobody")["memories"] == []
     held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}
     call("acquireLease", {"ttl_secs": 600, "wait_secs": 0}, name="job", expect=[409])
     call("renewLease", {**held, "ttl_secs": 900}, name="job")

@@ -10,8 +10,14 @@ import StoreAccess
 
 /// The commands that move memories in and out: `export`, `import` and `sync`.
 enum TransferCommands {
-    static let export = Subcommand("export", "Print all memories, links and records as JSON") { call in
-        guard call.host.isCalledAsAIMemory else { return try await call.store().printExport() }
+    /// The `export` of `mneme`.
+    static let export = Subcommand(
+        "export", legacyExport.summary, [.option("namespace", "n", help: "Only this namespace and those below it")]
+    ) { call in
+        try await call.store().printExport(within: call["namespace"])
+    }
+
+    static let legacyExport = Subcommand("export", "Print all memories, links and records as JSON") { call in
         let export = try await call.store().export()
         let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }
         call.print(block: export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)

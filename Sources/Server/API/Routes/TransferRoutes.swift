@@ -15,6 +15,13 @@ enum TransferRoutes {
             summary: "Import an export of up to \(ImportBatch.memoriesMax) memories", query: Shapes.conflict,
             body: Shapes.export, responses: [200: Shapes.imported]),
     ]
+    /// A separate route, because an earlier release would ignore the parameter and export everybody's data.
+    static let subtreeExport: [Route] = [
+        Route(
+            "GET", "/api/v2/export", .read, exportSubtree, id: "exportNamespace", tag: .transfer,
+            summary: "Export a namespace and those below it", query: ["namespace": .text],
+            responses: [200: Shapes.export])
+    ]
     /// The route to which `mneme import` sends the rows of a v0.6.3 database, including data that a v0.6.3 JSON export
     /// omits.
     static let databaseImport: [Route] = [
@@ -27,6 +34,18 @@ enum TransferRoutes {
 
     private static func export(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.export(call.caller, withRecords: call.query.bool("records") ?? true)
+        return try await response(found, warning: call.operations.oneShardWarning(ownersOnly: true, call.caller), call)
+    }
+
+    private static func exportSubtree(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["namespace"])
+        let namespace = WrittenText.trimmed(try call.query.text("namespace") ?? "")
+        return try await response(call.operations.export(call.caller, within: namespace), warning: nil, call)
+    }
+
+    private static func response(
+        _ found: Stamped<Export>, warning: String?, _ call: RouteCall
+    ) async throws -> APIResponse {
         let export = found.value
         var lists = export.lists.mapValues { rows in ListMember(rows) { $0.raw($1.text) } }
         lists["memories"] = ListMember(export.memories)
@@ -35,8 +54,8 @@ enum TransferRoutes {
             "count": .count(export.count), "exported_at": .string(export.at),
             "format_version": .count(export.formatVersion),
         ]
-        let warning = call.operations.oneShardWarning(ownersOnly: true, call.caller).map(JSONValue.string)
-        return try await call.response(fields.adding("warning", warning), lists: lists, at: found.stamp)
+        let document = fields.adding("warning", warning.map(JSONValue.string))
+        return try await call.response(document, lists: lists, at: found.stamp)
     }
 
     private static func importExported(_ call: RouteCall) async throws -> APIResponse {
@@ -185,6 +204,8 @@ enum TransferRoutes {
         let listed = try exportedRecords(in: fields)
         try await call.operations.requireOwner(of: batch, and: listed, call.caller(fields))
         batch = try await call.operations.withoutForeignRows(batch, rule: rule, call.caller(fields))
+        let skipsRemoved = try call.query.bool("skip_removed") ?? false
+        batch = try await call.operations.reviewed(batch, skipsRemoved: skipsRemoved, call.caller(fields))
         let records = try await importRecords(listed, of: fields, rule: rule, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
@@ -192,6 +213,7 @@ enum TransferRoutes {
             ("errors", .strings(done.errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
         ])
         body["records"] = records
+        if skipsRemoved || !done.broughtBack.isEmpty { body["brought_back"] = .array(done.broughtBack.map(document)) }
         body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))
         if let report = done.details {
             body["created"] = .count(report.created)
@@ -201,6 +223,13 @@ enum TransferRoutes {
             body["unchanged"] = .count(report.unchanged)
         }
         return result.response(200, .object(body))
+    }
+
+    private static func document(_ removed: RemovedMemory) -> JSONValue {
+        [
+            "id": .string(removed.memory.id), "namespace": .string(removed.memory.namespace),
+            "title": .string(ShownMemory(removed.memory).title), "was": removed.wasArchived ? "archived" : "deleted",
+        ]
     }
 }
 
@@ -256,7 +285,8 @@ private enum Shapes {
     static let export = lists.adding(["count?": .count, "exported_at?": .time, "warning?": .text]).named("Export")
 
     static let conflict: Shape = [
-        "on_conflict?": Shape.choice(ConflictRule.allCases.map(\.name)).named("ConflictRule")
+        "on_conflict?": Shape.choice(ConflictRule.allCases.map(\.name)).named("ConflictRule"),
+        "skip_removed?": .flag.described("Leave out the memories that were deleted, erased or archived here."),
     ]
 
     static let imported = Shape.object([
@@ -265,5 +295,8 @@ private enum Shapes {
             "Maps the id of each merged row to the id of the memory with the same title."),
         "created?": .count, "replaced?": .count, "skipped?": .count, "unchanged?": .count, "notes?": .texts,
         "records?": ["created": .count, "replaced": .count, "skipped": .count, "unchanged": .count],
+        "brought_back?": Shape.list([
+            "id": .text, "namespace": .text, "title": .text, "was": .choice(["archived", "deleted"]),
+        ]).described("The memories that had been removed here. With skip_removed, it is present and empty."),
     ]).named("ImportReport")
 }

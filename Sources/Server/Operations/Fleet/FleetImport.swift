@@ -104,11 +104,11 @@ extension MemoryOperations {
 
 extension ImportedArchive {
     /// An earlier text is archived under its memory's id with a suffix.
-    fileprivate var memoryIDs: [String] { [memory.id] + [String(memory.id.prefix(36))].filter(IDGenerator.isFullID) }
+    var memoryIDs: [String] { [memory.id] + [String(memory.id.prefix(36))].filter(IDGenerator.isFullID) }
 }
 
 extension ExportExtras.Request {
-    fileprivate var memoryID: String {
+    var memoryID: String {
         switch pending.request.action {
         case .store(let store): store.id
         case .delete(let delete): delete.id

@@ -30,10 +30,12 @@ public struct ImportBatch: Sendable {
     /// The memories that were left out because another shard has them, and the notes on rows of a fleet.
     var skipped = 0
     var notes: [String] = []
+    /// The memories that the batch brings back, unless the conflict rule or a policy refuses them.
+    var removed: [RemovedMemory] = []
     var rows = ImportCommand(at: "")
     var rest = ExportExtras()
     fileprivate var signers: [SignerCommand] = []
-    fileprivate var signedLinks: [SignedLinkCommand] = []
+    var signedLinks: [SignedLinkCommand] = []
     private let allowsAnySource: Bool
 
     /// - Parameter allowsAnySource: Accept any `source` value. A v0.6.3 database contains sources that its own API
@@ -150,14 +152,20 @@ public struct ImportResult: Sendable {
     public var merged: [MergedID]
     /// The detailed counts. Nil while a member runs a build that does not report them.
     public var details: MergeReport?
+    public var broughtBack: [RemovedMemory] = []
 }
 
 extension MemoryOperations {
     /// Exports one snapshot of the store, of any size. Subscriptions contain signing keys, so they are exported only to
     /// administrators.
-    public func export(_ caller: Caller, withRecords: Bool = true) async throws(OperationError) -> Stamped<Export> {
-        try requireOnlyShard(caller)
-        return try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
+    /// - Parameter namespace: If given, only this namespace and those below it.
+    public func export(
+        _ caller: Caller, withRecords: Bool = true, within namespace: String? = nil
+    ) async throws(OperationError) -> Stamped<Export> {
+        try check(namespace.flatMap(Validation.namespace))
+        try requireOnlyShard(within: .subtree(pattern: namespace), caller)
+        return try await pagedQuery("export", caller) { (whole, now) throws(StoreError) in
+            let reader = whole.narrowed(toSubtree: namespace)
             let selection = try reader.selectLive(now: now.text)
             let cursors = reader.exportLists(
                 now: now.text, withSubscriptions: caller.permissions.contains(.admin) && self.isTrusted(caller),
@@ -229,7 +237,8 @@ extension MemoryOperations {
             return committed.with(
                 ImportResult(
                     imported: report.created + report.replaced + report.unchanged, links: report.links,
-                    errors: batch.errors + report.errors, merged: report.merged, details: report))
+                    errors: batch.errors + report.errors, merged: report.merged, details: report,
+                    broughtBack: await broughtBack(batch.removed)))
         case .imported(let count, let links, let failed, let merged):
             return committed.with(
                 ImportResult(

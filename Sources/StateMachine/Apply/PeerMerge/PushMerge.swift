@@ -18,7 +18,7 @@ package struct ArchiveInfo {
     var time: String
     /// Whether a peer archived the memory.
     var isFromPeer: Bool
-    var isExpired: Bool
+    package var isExpired: Bool
     /// Whether to resend the archiving to a peer that still has the memory live.
     package var shouldResend: Bool { !isFromPeer && !isExpired }
     /// Whether the reason is `mergedReason`. Such a memory becomes live again as soon as a peer sends it.

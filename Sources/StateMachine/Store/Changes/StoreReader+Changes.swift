@@ -196,6 +196,11 @@ extension StoreReader {
     /// Whether the memory is in the archive.
     public func isArchived(_ id: String) throws(StoreError) -> Bool { try database.archiveInfo(id) != nil }
 
+    /// Whether the memory is in the archive for another reason than its expiry.
+    public func isArchivedOnRequest(_ id: String) throws(StoreError) -> Bool {
+        try database.archiveInfo(id)?.isExpired == false
+    }
+
     /// Whether peers should archive the memory too: it is archived and not live, and not merely because a peer removed
     /// another id of its title.
     public func isArchivedForPeers(_ id: String) throws(StoreError) -> Bool {

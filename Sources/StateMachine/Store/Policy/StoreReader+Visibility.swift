@@ -10,6 +10,12 @@ extension StoreReader {
         return reader
     }
 
+    /// Returns a reader that sees only a namespace and those below it, as far as this one does.
+    public func narrowed(toSubtree root: String?) -> StoreReader {
+        guard let subtree = NamespaceSet(subtree: root) else { return self }
+        return restricted(to: namespaces?.intersection(subtree) ?? subtree, agentID: agentID)
+    }
+
     /// Whether this reader's key may read the namespace.
     public func canRead(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
 

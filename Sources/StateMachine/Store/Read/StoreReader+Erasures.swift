@@ -46,6 +46,13 @@ extension StoreReader {
         return ids
     }
 
+    /// Whether a memory or an approval request was deleted or erased at some time.
+    public func isDeletedOrErased(_ id: String) throws(StoreError) -> Bool {
+        if database.has(.changeStream), try isDeleted(id) { return true }
+        guard database.has(.history) else { return false }
+        return try database.row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)]) { _ in true } ?? false
+    }
+
     /// Returns the namespace of a memory's last version, or nil if this store has no text of it.
     public func lastNamespace(of id: String) throws(StoreError) -> String? {
         if let last = try history(of: id, before: nil, limit: 1)?.versions.first { return last.memory.namespace }

@@ -5,10 +5,10 @@ import Operations
 /// upper-case tiers.
 ///
 /// An alternative spelling is accepted only if it is unambiguous. Other requests are parsed as strictly as in v0.6.3.
-enum ImportedFields {
+package enum ImportedFields {
     /// Returns the row with its values in export format. Values that cannot be converted are left for the decoder to
     /// report.
-    static func normalized(_ row: JSONValue) -> JSONValue {
+    package static func normalized(_ row: JSONValue) -> JSONValue {
         guard var object = row.objectValue else { return row }
         for key in ["priority", "access_count"] {
             if let value = object[key], let number = number(value), let whole = Int64(exactly: number) {

@@ -1,0 +1,115 @@
+// Compares the rows of an import with what was removed from the store, and with the titles that it has.
+
+/// A memory of an import that was deleted, erased or archived here.
+public struct RemovedMemory: Sendable {
+    public var memory: Memory
+    public var wasArchived: Bool
+}
+
+/// What the store has under the ids of an import.
+private struct KnownIDs: Sendable {
+    var deleted = Set<String>()
+    var archived = Set<String>()
+    /// The live titles of the rows whose own title has spaces at an end.
+    var titles: [String: String] = [:]
+
+    func isRemoved(_ id: String) -> Bool { deleted.contains(id) || archived.contains(id) }
+}
+
+extension MemoryOperations {
+    /// Notes in the batch which memories it would bring back, or leaves those out with all that refers to them.
+    public func reviewed(
+        _ given: ImportBatch, skipsRemoved: Bool, _ caller: Caller
+    ) async throws(OperationError) -> ImportBatch {
+        var batch = given
+        let known = try await knownIDs(of: given, withReferences: skipsRemoved, caller)
+        for index in batch.rows.memories.indices where batch.rows.memories[index].memory.hasUntrimmedTitle {
+            let memory = batch.rows.memories[index].memory
+            let trimmed = WrittenText.trimmed(memory.title)
+            if known.titles[memory.id] == trimmed {
+                // Releases up to 0.4.0 trimmed it.
+                batch.rows.memories[index].memory.title = trimmed
+            } else {
+                batch.notes.append(
+                    "the title '\(Validation.shortened(memory.title))' (\(memory.id)) begins or ends with a space, so "
+                        + "a store under that title makes a second memory; change it with `mneme update --title`")
+            }
+        }
+        let live = given.rows.memories.map(\.memory).filter { known.isRemoved($0.id) }
+        let archived = given.rows.archived.filter { $0.memoryIDs.contains(where: known.deleted.contains) }
+        let removed = live + archived.map(\.memory).filter { !known.archived.contains($0.id) }
+        guard skipsRemoved else {
+            batch.removed = removed.map { RemovedMemory(memory: $0, wasArchived: known.archived.contains($0.id)) }
+            return batch
+        }
+        batch.skipped += live.count
+        batch.notes += removed.map { "skipped (\($0.id)): it was removed here" }
+        batch.rows.memories.removeAll { known.isRemoved($0.memory.id) }
+        batch.rows.archived.removeAll { $0.memoryIDs.contains(where: known.deleted.contains) }
+        batch.rows.links.removeAll { $0.key.ends.contains(where: known.isRemoved) }
+        batch.signedLinks.removeAll { $0.link.key.ends.contains(where: known.isRemoved) }
+        batch.rest.archivedLinks.removeAll { $0.key.ends.contains(where: known.deleted.contains) }
+        batch.rest.linkHistory.removeAll { $0.key.ends.contains(where: known.deleted.contains) }
+        batch.rows.aliases.removeAll { known.deleted.contains($0.entityID) }
+        batch.rest.requests.removeAll { $0.ids.contains(where: known.deleted.contains) }
+        return batch
+    }
+
+    /// Returns those of the removed memories that an import has just stored.
+    func broughtBack(_ removed: [RemovedMemory]) async -> [RemovedMemory] {
+        if removed.isEmpty { return [] }
+        let stored = await readIfPossible("brought back", .fleet) { (reader) throws(StoreError) in
+            var stored: [RemovedMemory] = []
+            for row in removed {
+                let isInArchive = row.wasArchived ? false : try reader.isArchived(row.memory.id)
+                if try reader.memory(id: row.memory.id) != nil || isInArchive { stored.append(row) }
+            }
+            return stored
+        }
+        return stored ?? removed
+    }
+
+    /// Reads without the caller's grants, since a key that may only write must be warned too. It learns no text.
+    private func knownIDs(
+        of batch: ImportBatch, withReferences: Bool, _ caller: Caller
+    ) async throws(OperationError) -> KnownIDs {
+        let memories = batch.rows.memories.map(\.memory)
+        let ids = withReferences ? batch.ids : memories.map(\.id) + batch.rows.archived.flatMap(\.memoryIDs)
+        if ids.isEmpty { return KnownIDs() }
+        let untrimmed = Set(memories.filter(\.hasUntrimmedTitle).map(\.id))
+        _ = try await barrier(.linearizable, caller)
+        return try await read("import review", .fleet) { (reader) throws(StoreError) in
+            var known = KnownIDs()
+            for id in untrimmed { known.titles[id] = try reader.memory(id: id)?.title }
+            for id in Set(ids) {
+                let isDeleted = try reader.isDeletedOrErased(id)
+                let isArchived = try reader.isArchivedOnRequest(id)
+                guard isDeleted || isArchived, try reader.memory(id: id) == nil else { continue }
+                if isDeleted { known.deleted.insert(id) }
+                if isArchived { known.archived.insert(id) }
+            }
+            return known
+        }.value
+    }
+}
+
+extension ImportBatch {
+    /// The ids of the memories and approval requests that the rows name.
+    fileprivate var ids: [String] {
+        let links = (rows.links + rest.archivedLinks + rest.linkHistory).map(\.key) + signedLinks.map(\.link.key)
+        let own = rows.memories.map(\.memory.id) + rows.archived.flatMap(\.memoryIDs)
+        return own + links.flatMap(\.ends) + rows.aliases.map(\.entityID) + rest.requests.flatMap(\.ids)
+    }
+}
+
+extension ExportExtras.Request {
+    fileprivate var ids: [String] { [memoryID, pending.request.pendingID] }
+}
+
+extension LinkKey {
+    fileprivate var ends: [String] { [sourceID, targetID] }
+}
+
+extension Memory {
+    fileprivate var hasUntrimmedTitle: Bool { WrittenText.trimmed(title).utf8.count != title.utf8.count }
+}
