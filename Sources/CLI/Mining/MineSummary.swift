@@ -5,6 +5,8 @@ import StoreAccess
 package struct MineSummary {
     package var namespaces: [String] = []
     package var conversations = 0
+    /// The conversations that are notes.
+    package var notes = 0
     package var messagesKept = 0
     package var errors = 0
     package var credentials = 0
@@ -19,8 +21,16 @@ package struct MineSummary {
     package var pruned = 0
     /// The paths of the stored notes whose files are gone or empty.
     var gone: [String] = []
+    /// Those of them that have a priority of their own.
+    var gonePriorities: [String: Int] = [:]
     /// Whether those notes are archived, or would be if this were no dry run.
     var shouldPrune = false
+    /// The paths of the files that were not read, because Git ignores them.
+    var ignored = Set<String>()
+    /// Those of them that an earlier run has stored.
+    var ignoredButStored: [String] = []
+    /// The paths of the notes that replace a different text from another checkout.
+    var otherCheckouts: [String] = []
     /// The archived parts that have `ClientText`.
     var replaced = 0
     /// The memories of a dry run.
@@ -52,12 +62,19 @@ package struct MineSummary {
             "total_conversations": .count(conversations), "too_short": .count(skipped[.tooShort, default: 0]),
             "total_messages": .count(messagesRead), "messages_kept": .count(messagesKept), "messages_left_out": leftOut,
             "errors": .count(errors), "expires_at": .nullable(firstExpiry), "other_files": .strings(otherFiles),
-            "credentials_left_out": .count(credentials), "gone": .strings(gone),
+            "credentials_left_out": .count(credentials), "gone": .strings(gone), "total_notes": .count(notes),
+            "gone_with_priority": .strings(gonePriorities.keys.sorted()), "ignored": .strings(ignored.sorted()),
+            "ignored_but_stored": .strings(ignoredButStored), "replaced_other_checkout": .strings(otherCheckouts),
         ]
     }
 
-    package func details(messagesMin: Int, isDryRun: Bool = false) -> [String] {
-        var lines = ["Messages: \(messagesRead) read, \(messagesKept) kept, \(messagesRead - messagesKept) left out"]
+    var ignoredLine: String? {
+        ignored.isEmpty ? nil : "Files that Git ignores, not read: \(ignored.count) (--include-ignored reads them)"
+    }
+
+    package func details(messagesMin: Int, isDryRun: Bool = false, saysNotes: Bool = false) -> [String] {
+        let counts = "\(messagesRead) read, \(messagesKept) kept, \(messagesRead - messagesKept) left out"
+        var lines = ["\(saysNotes ? "Notes" : "Messages"): \(counts)"]
         for reason in Omission.allCases where omitted[reason, default: 0] > 0 {
             lines.append("  \(omitted[reason, default: 0]) \(explanation(of: reason, messagesMin: messagesMin))")
         }
@@ -66,12 +83,7 @@ package struct MineSummary {
         if replaced > 0 {
             lines.append("Of those, with the client's own text: \(replaced). `mneme doctor` says how to erase them.")
         }
-        if !gone.isEmpty {
-            let advice = errors > 0 ? "nothing is pruned after an error" : "--prune archives them"
-            let outcome = isDryRun ? "they would be archived" : "memories archived: \(pruned)"
-            lines.append("Notes whose files are gone or empty: \(gone.count) (\(shouldPrune ? outcome : advice))")
-            lines += gone.map { "  " + $0 }
-        }
+        lines += fileDetails(isDryRun: isDryRun)
         if edited > 0 { lines.append("Memories that were edited after their import, and keep their text: \(edited)") }
         if undated > 0 { lines.append("Memories that are dated today, for lack of a readable date: \(undated)") }
         if !otherFiles.isEmpty {
@@ -83,6 +95,25 @@ package struct MineSummary {
             lines.append("These memories expire from \(time) UTC on. To keep them, run this again with --tier long.")
         }
         return lines
+    }
+
+    /// Names the files whose notes need the user's attention.
+    private func fileDetails(isDryRun: Bool) -> [String] {
+        func list(_ heading: String, _ paths: [String], _ advice: String) -> [String] {
+            paths.isEmpty ? [] : ["\(heading): \(paths.count) (\(advice))"] + paths.map { "  " + $0 }
+        }
+        let advice = errors > 0 ? "nothing is pruned after an error" : "--prune archives them"
+        let outcome = isDryRun ? "they would be archived" : "memories archived: \(pruned)"
+        var lines = list("Notes whose files are gone or empty", gone, shouldPrune ? outcome : advice)
+        lines += list(
+            "Of those, pinned or with their own priority", gonePriorities.map { "\($0) (priority \($1))" }.sorted(),
+            "if one has moved, give its new memory that priority with `mneme update`")
+        lines += list(
+            "Notes that \(isDryRun ? "would replace" : "replaced") a different text from another checkout",
+            otherCheckouts, "the archive keeps that text; to keep both current, give each checkout its own -n")
+        lines += ignoredLine.map { [$0] } ?? []
+        return lines
+            + list("Of those, stored by an earlier run", ignoredButStored, "they stay until you run `mneme erase ID`")
     }
 
     private func explanation(of reason: Omission, messagesMin: Int) -> String {

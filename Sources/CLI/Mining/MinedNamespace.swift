@@ -12,6 +12,7 @@ final class MinedNamespace {
         let id: String
         let title: String
         let tier: String
+        let priority: Int
         let expiresAt: String?
         /// The conversation's id, or nil if a version without such ids made the memory.
         let origin: String?
@@ -27,8 +28,13 @@ final class MinedNamespace {
         /// See `ClientText`.
         let mayHaveClientText: Bool
         let showsRequests: Bool
-        /// The metadata that has the present title and date of a note.
+        /// The metadata that has the present title, date, checkout and path of a note.
         let noteFields: JSONValue
+
+        /// The file from which a note was last written. Up to 0.4.0, that was its id.
+        var path: String? {
+            noteFields["mined_path"]?.stringValue ?? origin.flatMap { $0.contains("//") ? nil : $0 }
+        }
 
         /// The hash of the title that `mine` gave a note, which a user may have changed since.
         var minedTitleHash: String? { noteFields["mined_title"]?.objectValue?.members.first?.key }
@@ -36,6 +42,7 @@ final class MinedNamespace {
         init(_ memory: JSONValue) {
             let (metadata, current) = (memory["metadata"] ?? .null, memory.string("content").fingerprint)
             (id, title, tier) = (memory.string("id"), memory.string("title"), memory.string("tier"))
+            priority = memory.integer("priority")
             expiresAt = memory["expires_at"]?.stringValue
             origin = metadata["mined_id"]?.stringValue
             part = min(metadata["mined_part"]?.integerValue ?? 1, Int(Int32.max))
@@ -48,7 +55,7 @@ final class MinedNamespace {
             bytes = memory.string("content").utf8.count
             mayHaveClientText = ClientText.mayHaveClientText(memory)
             showsRequests = ClientText.showsRequests(memory)
-            noteFields = metadata.keeping("mined_title", "mined_date")
+            noteFields = metadata.keeping("mined_title", "mined_date", "mined_checkout", "mined_path")
         }
     }
 
@@ -87,6 +94,13 @@ final class MinedNamespace {
     func holdsAnother(than title: String, _ opening: String, at key: String) -> Bool {
         let first = (conversations[key] ?? []).filter { $0.part == 1 && !$0.isEdited }
         return !first.isEmpty && !first.contains { $0.title.hasPrefix(title) || $0.opening == opening }
+    }
+
+    /// Returns the id of a note whose file is also in another checkout, which this run has read or an earlier one did.
+    func exclusiveID(of note: Conversation, fingerprint: String) -> String? {
+        guard let location = note.note?.location, let id = noteIDs.exclusiveID(of: location) else { return nil }
+        let common = seen[Self.key(note.format.source, note.id)]?.fingerprint ?? fingerprint
+        return common != fingerprint || conversations[Self.key(note.format.source, id)] != nil ? id : nil
     }
 
     func memories(of conversation: Conversation) -> [Stored] {

@@ -13,6 +13,8 @@ extension Miner {
         package var redacts = false
         /// Whether notes whose files are gone or empty are archived.
         package var prunes = false
+        /// Whether the files that Git ignores below a folder are read too.
+        package var includesIgnored = false
         package var isDryRun = false
         /// Whether a hook started this run, and not the user.
         package var isCapture = false

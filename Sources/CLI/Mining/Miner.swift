@@ -14,6 +14,8 @@ package final class Miner {
     package typealias Connect = () async throws -> (store: StoreClient, author: String)
 
     static let shownErrorsMax = 100
+    static let priority = 5
+    private static let shownDateWarningsMax = 3
     /// The new memories in one request, which is then at most about 1 MiB.
     private static let batchRowsMax = 100
 
@@ -28,7 +30,7 @@ package final class Miner {
     /// The new memories that have not been sent yet.
     private var batch: [(memory: JSONValue, messages: Int)] = []
     /// The memories whose text the node has refused.
-    private(set) var refusedIDs = Set<String>()
+    var refusedIDs = Set<String>()
     /// Nil unless a hook started this run.
     var deliveries: DeliveryLog?
     /// The fields that new parts take from those that they replace.
@@ -38,6 +40,7 @@ package final class Miner {
     let noteIDs = NoteIDs()
     /// The ids of the notes that this run has found empty.
     private(set) var emptyNotes = Set<String>()
+    private var unreadableDateCount = 0
     /// The namespace to which this run has added notes.
     private var notes: MinedNamespace?
     /// The keys of the pieces that a capture sends, by the id of their memory.
@@ -60,6 +63,9 @@ package final class Miner {
         try await ExportReader(format: options.format, messagesMin: options.messagesMin, into: self).read(paths)
         try await flush()
         if let notes { try await prune(paths, in: notes) }
+        if case let count = unreadableDateCount - Self.shownDateWarningsMax, count > 0 {
+            progress.note("warning: \(count) more notes get the time of their file, for the same reason")
+        }
         if notes != nil, noteIDs.hasUnreadableRepository {
             progress.note("warning: Git cannot read a repository, so its notes are known only by their absolute paths")
         }
@@ -82,8 +88,12 @@ package final class Miner {
         if options.onlyCleans { return try await clean(conversation, in: namespace) }
         if let note = conversation.note {
             notes = namespace
-            if conversation.messages.isEmpty { emptyNotes.insert(conversation.id) }
-            if let date = note.unreadableDate {
+            summary.notes += 1
+            if conversation.messages.isEmpty {
+                emptyNotes.formUnion([conversation.id, noteIDs.exclusiveID(of: note.location) ?? conversation.id])
+            }
+            if note.unreadableDate != nil { unreadableDateCount += 1 }
+            if let date = note.unreadableDate, unreadableDateCount <= Self.shownDateWarningsMax {
                 progress.note("warning: \(note.path) gets the time of its file: write the date '\(date)' as YYYY-MM-DD")
             }
         }
@@ -113,6 +123,13 @@ package final class Miner {
             return summary.skip(conversation, .outdated)
         }
         summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
+        if let note = conversation.note {
+            let texts = Set(parts.map(\.text.fingerprint))
+            let outdated = stored.filter { !$0.isEdited && !texts.contains($0.fingerprint) }
+            if outdated.contains(where: { noteIDs.isFromAnotherCheckout($0, than: note.location) }) {
+                summary.otherCheckouts.append(note.location)
+            }
+        }
         try deliveries?.noteAttempt()
         let replaced = ClientText.replaceable(among: stored, isKnown: conversation.hasClientText)
         if try await lacksStoredMessages(conversation, parts, stored, isReplacing: !replaced.isEmpty) {
@@ -131,6 +148,7 @@ package final class Miner {
         let fingerprint = parts.map(\.text.fingerprint).joined().fingerprint
         let opening = MinedNamespace.opening(of: parts[0].text)
         var id = conversation.id.isEmpty ? start.fingerprint : conversation.id
+        id = namespace.exclusiveID(of: conversation, fingerprint: fingerprint) ?? id
         // A session keeps its id when its first message is taken back, removed, or no longer counts as the user's.
         let canChangeOpening = conversation.omitted[.otherBranch] != nil || conversation.updatedAt != nil
         let isSession = conversation.messages[0].key != nil
@@ -286,8 +304,8 @@ package final class Miner {
         var memory: JSONValue = [
             "id": .string(UUID().uuidString.lowercased()), "tier": .string(options.tier),
             "namespace": .string(namespace),
-            "title": .string(title), "content": .string(part.text), "tags": [.string(source)], "priority": 5,
-            "confidence": 0.8, "source": .string(source), "updated_at": .string(now),
+            "title": .string(title), "content": .string(part.text), "tags": [.string(source)],
+            "priority": .count(Self.priority), "confidence": 0.8, "source": .string(source), "updated_at": .string(now),
             "created_at": .string(part.time.map { Timestamp.text($0) } ?? now),
             "expires_at": .nullable(options.expiresAt),
             "metadata": metadata.adding("agent_id", .optional(author)),
@@ -328,65 +346,5 @@ package final class Miner {
             refused(id, memory.string("title"), reason.replacing(id + ": ", with: ""), messages: messages)
         }
         batch = []
-    }
-
-    /// Updates the text of a part, and raises its tier to that of this run.
-    /// - Returns: nil if the memory was edited or removed during this run.
-    private func update(
-        _ old: MinedNamespace.Stored, to part: Conversation.Part, titled title: String?, _ metadata: JSONValue
-    ) async throws -> MinedNamespace.Stored? {
-        let isChanged = old.fingerprint != metadata.string("mined_hash")
-        let isRaised = MemoryInput.tiers.drop { $0 != old.tier }.dropFirst().contains(options.tier)
-        let isRelabeled =
-            old.origin != metadata.string("mined_id")
-            || ["mined_title", "mined_date"].contains { metadata[$0] != nil && metadata[$0] != old.noteFields[$0] }
-        guard !options.isDryRun, isChanged || isRaised || isRelabeled else {
-            if isChanged { summary.updated += 1 } else { summary.unchanged += 1 }
-            return old
-        }
-        let store = try await connected().store
-        guard let found = try await store.find(old.id), let memory = found["memory"],
-            !isChanged || !MinedNamespace.Stored(memory).isEdited
-        else { return nil }
-        let merged = (metadata.objectValue?.members ?? []).reduce(memory["metadata"] ?? [:]) {
-            $0.adding($1.key, $1.value)
-        }
-        let fields = JSONValue.present([
-            "content": isChanged ? .string(part.text) : nil, "tier": isRaised ? .string(options.tier) : nil,
-            "metadata": merged,
-            "title": .optional(title),
-        ])
-        do {
-            // A correction of the earlier text would hide the new one. This comes first, so that a rerun repeats it.
-            for link in isChanged ? found.rows("links") : []
-            where link["relation"] == "supersedes" && link.string("target_id") == old.id {
-                try await store.send("DELETE", "/api/v1/links", link.keeping("source_id", "target_id", "relation"))
-            }
-            let updated = try await store.update(old.id, fields)
-            summary.updated += 1
-            return MinedNamespace.Stored(updated)
-        } catch  where error is ErrorResponse || error is ToolError {
-            refused(old.id, old.title, "\(error)", messages: isChanged ? part.messages : 0)
-            return old
-        }
-    }
-
-    /// Returns the number of archived memories, which is 0 or 1.
-    func archive(_ old: MinedNamespace.Stored, because reason: String) async throws -> Int {
-        guard !options.isDryRun else { return 0 }
-        do {
-            let body: JSONValue = ["ids": [.string(old.id)], "reason": .string(reason)]
-            return try await connected().store.send("POST", "/api/v1/archive", body).integer("count")
-        } catch let error as ErrorResponse {
-            fail("cannot archive '\(old.title)', which the input no longer has: \(error)")
-            return 0
-        }
-    }
-
-    private func refused(_ id: String, _ title: String, _ reason: String, messages: Int) {
-        refusedIDs.insert(id)
-        fail("cannot store '\(title)': \(reason)")
-        summary.messagesKept -= messages
-        summary.omit(.failed, messages)
     }
 }

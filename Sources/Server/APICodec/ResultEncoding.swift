@@ -170,4 +170,5 @@ extension JSONValue {
     /// The title with which a memory is printed.
     package var shownTitle: String { ShownMemory(self).title }
     package var hasDerivedTitle: Bool { ShownMemory(self).hasDerivedTitle }
+    package var adviceAfterRemoval: String? { ShownMemory(self).path.map(NotePath.adviceAfterRemoval) }
 }

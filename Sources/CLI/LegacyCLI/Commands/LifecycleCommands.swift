@@ -58,7 +58,11 @@ enum LifecycleCommands {
         guard let memory = try await store.find(given)?["memory"] else { throw missing }
         let id = memory.string("id")
         // A shorter prefix, such as a word or the position of a hit, would select an arbitrary memory.
-        guard given.count >= MemoryText.shortID(id).count else { throw missing }
+        guard given.count >= MemoryText.shortID(id).count else {
+            throw CommandFailure(
+                "not found: \(given); a prefix of an id needs eight characters here, such as \(MemoryText.shortID(id)). "
+                    + "To forget memories by their words, use --pattern")
+        }
         let request: JSONValue = ["ids": [.string(id)], "reason": "forget"]
         if call.flag("dry-run") {
             try await requireDryRuns(store)
@@ -67,6 +71,7 @@ enum LifecycleCommands {
         }
         guard try await store.send("POST", "/api/v1/archive", request).integer("count") == 1 else { throw missing }
         call.report(["deleted": 1, "id": .string(id)], or: "forgot: \(id) [\(memory.shownTitle)]")
+        if let advice = memory.adviceAfterRemoval { Console.error("note: " + advice) }
     }
 
     /// Returns the namespaces that a forget would reach, if the server can tell.

@@ -19,6 +19,7 @@ enum MineCommand {
             .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"),
             .flag("redact", help: "Leave out text that looks like a credential"),
             .flag("prune", help: "Archive the folder's notes whose files are gone or empty"),
+            .flag("include-ignored", help: "Also read the files that Git ignores below a folder"),
             .flag("clean", help: "Only take the client's own text out of stored sessions; see mneme doctor"), .dryRun,
         ]
     ) { call in
@@ -35,6 +36,7 @@ enum MineCommand {
         options.messagesMin = call.count("min-messages")
         options.redacts = call.flag("redact")
         options.prunes = call.flag("prune")
+        options.includesIgnored = call.flag("include-ignored")
         options.onlyCleans = call.flag("clean")
         options.isDryRun = call.flag("dry-run")
         let miner = try Miner(options) {
@@ -58,12 +60,16 @@ extension MineSummary {
         let skippedCount = skipped.values.reduce(0, +) - (isLegacy ? skipped[.tooShort, default: 0] : 0)
         var json = document.adding("namespace", .string(namespace)).adding("tier", .string(tier))
         var lines: [String]
-        var details = details(messagesMin: call.count("min-messages"), isDryRun: call.flag("dry-run"))
+        // Scripts read the lines that count a note as a conversation of one message.
+        let saysNotes = notes == conversations && !isLegacy && MemoryText.current.usesColor
+        let unit = saysNotes ? "notes" : "conversations"
+        var details = details(
+            messagesMin: call.count("min-messages"), isDryRun: call.flag("dry-run"), saysNotes: saysNotes)
         if call.flag("dry-run") {
             json = json.adding("dry_run", true).adding("filtered", .count(longEnough))
                 .adding("memories", .array(planned)).adding("would_import", .count(planned.count))
             lines = [
-                "Dry run — no memories will be stored", "", "Total conversations found: \(conversations)",
+                "Dry run — no memories will be stored", "", "Total \(unit) found: \(conversations)",
                 "After filter (>=\(call.count("min-messages")) messages): \(longEnough)", "Namespace: \(namespace)",
                 "Tier: \(tier)", "",
             ]
@@ -81,7 +87,7 @@ extension MineSummary {
             ]
             json = counts.reduce(json) { $0.adding($1.key, .count($1.value)) }
             lines = [
-                "Imported \(imported) memories from \(conversations) conversations "
+                "Imported \(imported) memories from \(conversations) \(unit) "
                     + "(skipped: \(skippedCount), errors: \(errors))", "Namespace: \(namespace), Tier: \(tier)",
             ]
             details.insert(memoryCounts, at: 0)

@@ -47,6 +47,8 @@ struct ExportFile {
     var time: Instant?
     /// Whether the user gave this file as an argument, and not a folder or archive that contains it.
     var isNamed = false
+    /// See `IgnoredFiles`.
+    var isIgnored = false
     let open: () throws(ToolError) -> ByteStream
 
     var name: String { Files.name(path) }
@@ -54,10 +56,10 @@ struct ExportFile {
     func hasExtension(_ extensions: String...) -> Bool { extensions.contains { name.lowercased().hasSuffix("." + $0) } }
 
     /// Returns the files at a path that the user gave. `-` is standard input.
-    static func all(at path: String) throws(ToolError) -> [ExportFile] {
+    static func all(at path: String, marksIgnored: Bool = false) throws(ToolError) -> [ExportFile] {
         if Files.isDirectory(path) {
-            var visited = Set<String>()
-            return try all(inFolder: path.hasSuffix("/") ? String(path.dropLast()) : path, &visited)
+            var search = FolderSearch(ignored: marksIgnored ? IgnoredFiles() : nil)
+            return try search.files(in: path.hasSuffix("/") ? String(path.dropLast()) : path)
         }
         let label = path == "-" ? "standard input" : path
         let regular = path == "-" ? nil : onDisk(path)
@@ -97,13 +99,32 @@ struct ExportFile {
         (name.hasPrefix(".") && name != ".") || name == "__MACOSX" || name == "node_modules"
     }
 
-    /// - Parameter visited: the folders read so far, so that a cycle of links ends.
-    private static func all(inFolder folder: String, _ visited: inout Set<String>) throws(ToolError) -> [ExportFile] {
-        guard visited.insert(Files.real(folder + "/") ?? folder).inserted else { return [] }
-        let paths = try Files.names(in: folder + "/").filter { !isHidden($0) }.map { folder + "/" + $0 }
-        var files = paths.compactMap(onDisk)
-        for path in paths where Files.isDirectory(path) { files += try all(inFolder: path, &visited) }
-        return files
+    private struct FolderSearch {
+        /// Nil if Git's rules do not matter.
+        var ignored: IgnoredFiles?
+        /// The folders read so far, so that a cycle of links ends.
+        var visited = Set<String>()
+
+        mutating func files(in folder: String, isIgnored: Bool = false) throws(ToolError) -> [ExportFile] {
+            let location = Files.real(folder + "/") ?? folder
+            guard visited.insert(location).inserted else { return [] }
+            // Git's list for a folder covers neither the targets of links nor nested repositories.
+            if !isIgnored, !visited.contains(Files.parent(location)) || Files.exists(location + "/.git") {
+                try ignored?.add(below: location)
+            }
+            let entries = try Files.names(in: folder + "/").filter { !isHidden($0) }.map { name in
+                (path: folder + "/" + name, isIgnored: isIgnored || ignored?.contains(name, in: location) == true)
+            }
+            var found = entries.compactMap { entry in
+                var file = onDisk(entry.path)
+                file?.isIgnored = entry.isIgnored
+                return file
+            }
+            for entry in entries where Files.isDirectory(entry.path) {
+                found += try files(in: entry.path, isIgnored: entry.isIgnored)
+            }
+            return found
+        }
     }
 
     private static func all(inArchive file: OpenFile, path: String, location: String) throws(ToolError) -> [ExportFile]

@@ -31,7 +31,8 @@ final class ExportReader {
 
     /// Reads the paths that the user gave. Nothing is read if one of them cannot be opened.
     func read(_ paths: [String]) async throws {
-        let inputs = try paths.map(ExportFile.all)
+        let inputs = withoutIgnored(
+            try paths.map { try ExportFile.all(at: $0, marksIgnored: !miner.options.includesIgnored) })
         for files in inputs { rollouts.add(input: files) }
         for file in inputs.joined() where isNote(file) || file.hasExtension("zip") {
             miner.noteIDs.addInput(file.location)
@@ -50,12 +51,23 @@ final class ExportReader {
         for path in empty { miner.fail(nothingFound(in: [path]).description) }
     }
 
+    /// Leaves out and counts the files that Git ignores, unless they would not be read anyway.
+    private func withoutIgnored(_ inputs: [[ExportFile]]) -> [[ExportFile]] {
+        func isLeftOut(_ file: ExportFile) -> Bool {
+            file.isIgnored && (isNote(file) || file.hasExtension("json", "jsonl", "ndjson", "zip"))
+        }
+        let wanted = Set(inputs.joined().filter { !$0.isIgnored }.map(\.location))
+        miner.summary.ignored = Set(inputs.joined().filter(isLeftOut).map(\.location)).subtracting(wanted)
+        return inputs.map { $0.filter { !isLeftOut($0) } }
+    }
+
     private func nothingFound(in paths: [String]) -> ToolError {
         let expected =
             wanted?.expectation ?? "one of: " + MineFormat.allCases.map(\.expectation).joined(separator: "; ")
         let hint = unwanted.map { "; it looks like \($0.rawValue), so omit --format" } ?? ""
+        let ignored = miner.summary.ignoredLine.map { ". " + $0 } ?? ""
         return ToolError(
-            "found no conversation or note in \(paths.joined(separator: ", ")): expected \(expected)\(hint)")
+            "found no conversation or note in \(paths.joined(separator: ", ")): expected \(expected)\(hint)\(ignored)")
     }
 
     private func isNote(_ file: ExportFile) -> Bool {

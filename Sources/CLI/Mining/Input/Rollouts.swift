@@ -38,7 +38,8 @@ package struct Rollouts {
 
     /// Returns the path of each session's newest file in Codex's home folder, by the session's id.
     package static func newestPaths(in home: String) throws -> [String: String] {
-        let files = try folderNames.map { "\(home)/\($0)" }.filter(Files.isDirectory).flatMap(ExportFile.all(at:))
+        let files = try folderNames.map { "\(home)/\($0)" }.filter(Files.isDirectory)
+            .flatMap { try ExportFile.all(at: $0) }
         var rollouts = Rollouts()
         rollouts.add(input: files)
         var paths: [String: String] = [:]

@@ -10,16 +10,21 @@ extension Miner {
         summary.shouldPrune = options.prunes && summary.errors == 0
         for (id, parts) in namespace.unseenNotes {
             guard let location = noteIDs.location(of: id) else { continue }
+            if summary.ignored.contains(location) {
+                summary.ignoredButStored.append("\(location) (\(parts.map(\.id).joined(separator: " ")))")
+            }
             // Any other error, such as a denied access, does not show that the file is gone.
             let isGone = folders.contains(where: location.hasPrefix) && access(location, F_OK) != 0 && errno == ENOENT
             guard isGone || emptyNotes.contains(id) else { continue }
             summary.edited += parts.count(where: \.isEdited)
             if parts.allSatisfy(\.isEdited) { continue }
             summary.gone.append(location)
+            summary.gonePriorities[location] = parts.map(\.priority).filter { $0 != Self.priority }.max()
             for part in parts where summary.shouldPrune && !part.isEdited {
                 summary.pruned += try await archive(part, because: "its note is gone or empty")
             }
         }
         summary.gone.sort()
+        summary.ignoredButStored.sort()
     }
 }

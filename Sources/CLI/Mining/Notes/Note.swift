@@ -8,6 +8,8 @@ import TextFormats
 /// What only a note has.
 struct Note {
     let path: String
+    /// The canonical path, which is empty for a pipe.
+    let location: String
     /// See `NoteIDs`.
     let checkout: String?
     /// The date that its author gave it.
@@ -47,23 +49,28 @@ extension Conversation {
         id = ids.id(of: file.location)
         name = fields["title"] ?? heading ?? file.stem
         let head = lines.prefix(Self.headLinesMax).prefix { !$0.hasPrefix("```") && !$0.hasPrefix("~~~") }
-        let named = file.stem.contains("-") ? [file.stem, String(file.stem.prefix(10))] : []
+        // Logseq names a journal `2024_03_09`.
+        let stem = file.stem.prefixMatch(of: /\d{4}_\d\d_\d\d/) == nil ? file.stem : file.stem.replacing("_", with: "-")
+        let named = [stem, String(stem.prefix(10))]
         let candidates = [
             fields["created"], fields["date"], named.first { $0.contains("-") && WrittenTime($0) != nil },
             head.lazy.compactMap(Self.date(inLine:)).first,
         ]
-        let dates: [String] = candidates.compactMap { $0?.prefix { $0 != "#" }.filter { !"\"'".contains($0) } }
-        let date = dates.lazy.compactMap { WrittenTime($0)?.instant }.first
+        let dates: [String] = candidates.compactMap { $0?.prefix { $0 != "#" }.filter { !"\"'[]".contains($0) } }
+        // Logseq writes `[[Mar 9th, 2024]]`.
+        let date = dates.lazy.compactMap { WrittenTime($0.replacing(/(\d)(?:st|nd|rd|th),/) { $0.1 + "," })?.instant }
+            .first
         note = Note(
-            path: file.path, checkout: ids.checkout(of: file.location), date: date,
+            path: file.path, location: file.location, checkout: ids.checkout(of: file.location), date: date,
             unreadableDate: date == nil ? dates.first { $0.contains(where: \.isNumber) } : nil)
         createdAt = date ?? file.time
     }
 
-    /// Reads `Date: …`, also as an item of a list or with emphasis.
+    /// Reads `Date: …`, also as an item of a list, with emphasis, or as Logseq's property `date:: …`.
     private static func date(inLine line: String) -> String? {
         let plain = line.prefix(WrittenTime.bytesMax).filter { !"*_".contains($0) }.drop { "-+ ".contains($0) }
-        return plain.lowercased().hasPrefix("date:") ? WrittenText.trimmed(String(plain.dropFirst(5))) : nil
+        guard plain.lowercased().hasPrefix("date:") else { return nil }
+        return WrittenText.trimmed(String(plain.dropFirst(5).trimmingPrefix(":")))
     }
 
     /// Adds a note's present title and date to the metadata of a part, whose own title and creation time never change.
@@ -89,5 +96,6 @@ extension Conversation {
         )
         .adding("mined_date", .optional(date.map { Timestamp.text($0) }))
         .adding("mined_checkout", .optional(note.checkout))
+        .adding("mined_path", note.location.isEmpty ? nil : .string(note.location))
     }
 }

@@ -182,7 +182,7 @@ enum ProjectTools {
             {
                 return .string("Already corrected as \(MemoryLines.shortID(current.id)) in \(current.namespace).")
             }
-            if old.isMined, TextWarnings.dropsMost(of: old.content, for: correction.content) {
+            if old.isImportedTextLost(byCorrection: correction.content) {
                 throw CallFailure(
                     "this would drop most of an imported text; get \(id) and send all of it with your change, "
                         + "or remember the new fact without replacing it")
@@ -210,10 +210,12 @@ enum ProjectTools {
         return parts.count == 2 && parts[1].wholeMatch(of: /@(?:\w+\.)?[0-9a-f]{6}/) != nil ? String(parts[0]) : nil
     }
 
-    /// Returns the lines of the memories after a heading, or none if there are no memories.
+    /// Returns a heading and the lines of the memories that the caller may correct, or nothing if there are none.
     private static func lines(_ heading: String, _ memories: [Memory], in project: String, _ call: ToolCall) -> [String]
     {
-        let hits = memories.map { RecallHit(memory: $0, score: 0) }
+        let shared = call.project.flatMap(sharedParent).flatMap { $0 == project ? nil : $0 }
+        let correctable = memories.filter { $0.namespace != shared && call.personal?.mayWrite($0.namespace) != false }
+        let hits = correctable.map { RecallHit(memory: $0, score: 0) }
         return hits.isEmpty
             ? [] : [heading] + MemoryLines(hits, project: project, budgetTokens: relatedBudget, call).lines
     }
@@ -228,7 +230,9 @@ enum ProjectTools {
         case .waitsForApproval(let id, _): return waiting(for: id)
         case .done(let wasFound): if !wasFound { throw CallFailure.memoryNotFound }
         }
-        return .string("Forgotten. The user can undo this with: mneme revert \(id)")
+        return joined(
+            ["Forgotten. The user can undo this with: mneme revert \(id)"],
+            target.subject.flatMap { NotePath.of($0.metadataObject) }.map(NotePath.adviceAfterRemoval))
     }
 
     /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an

@@ -28,8 +28,9 @@ enum TOONTable: String {
         if let standards = result["standards"]?.arrayValue ?? result["standard"].map({ [$0] }) {
             text += Self.table("standards", ["id", "title", "content"], standards)
         }
-        let rows = (result["memories"] ?? result["results"])?.arrayValue ?? []
-        let optional = ["superseded_by", "snippet"].filter { column in rows.contains { $0[column] != nil } }
+        let found = (result["memories"] ?? result["results"])?.arrayValue ?? []
+        let rows = found.map { $0.adding("path", ShownMemory($0).path.map(JSONValue.string)) }
+        let optional = ["superseded_by", "snippet", "path"].filter { column in rows.contains { $0[column] != nil } }
         return text + Self.table("memories", columns + optional, rows)
     }
 

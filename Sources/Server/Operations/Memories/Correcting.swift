@@ -95,7 +95,7 @@ extension MemoryOperations {
                 "The old text said much more, and all of it now counts as outdated. "
                     + "Get \(old.id), and remember what is still true.")
         }
-        let copies = await copies(of: old, correctedBy: memory.id, caller)
+        let copies = await copies(of: old, correctedBy: memory, caller)
         return committed.with(
             .done(Correction(memory: memory, copies: copies, warning: warnings.joined(separator: " ").nonEmpty)))
     }

@@ -32,13 +32,13 @@ extension MemoryOperations {
         var query = Self.query(for: input.content, in: input.namespace, atLeast: Self.relatedRelevanceMin, caller)
         if !isEmbedded { query.ranking = .keyword }
         let details = FactDetails(metadata: input.metadata.objectValue ?? JSONObject(), tags: [])
-        return await nearest(query, details, except: id, caller)
+        return await nearest(query, details, replacement: (id, input.content), caller)
     }
 
-    /// Returns the current memories that say nearly the same as one that was just corrected by `id`.
-    func copies(of old: Memory, correctedBy id: String, _ caller: Caller) async -> [Memory] {
+    /// Returns the current memories that say nearly the same as one that was just corrected.
+    func copies(of old: Memory, correctedBy new: Memory, _ caller: Caller) async -> [Memory] {
         let query = Self.query(for: old.content, in: old.namespace, atLeast: Self.copyRelevanceMin, caller)
-        return await nearest(query, FactDetails(old), except: id, caller)
+        return await nearest(query, FactDetails(old), replacement: (new.id, new.content), caller)
     }
 
     /// Runs a recall that only adds to another answer, and so never fails or forwards the request.
@@ -87,9 +87,9 @@ extension MemoryOperations {
         return query
     }
 
-    /// Leaves out the memories whose metadata contradicts, because they may be about another user.
+    /// Returns memories that a new one could correct. Those whose metadata contradicts may be about another user.
     private func nearest(
-        _ query: RecallQuery, _ details: FactDetails, except id: String, _ caller: Caller
+        _ query: RecallQuery, _ details: FactDetails, replacement: (id: String, text: String), _ caller: Caller
     ) async -> [Memory] {
         let found = await withTimeLimit(of: caller) { _ in
             var query = query
@@ -98,12 +98,22 @@ extension MemoryOperations {
                 query.limit = limit
                 let hits = try await self.availableHits(query, caller)
                 others = hits.filter(\.isCurrentFact).map(\.memory)
-                others.removeAll { $0.id == id || details.contradicts(FactDetails($0)) }
+                others.removeAll { other in
+                    other.id == replacement.id || details.contradicts(FactDetails(other))
+                        || other.isImportedTextLost(byCorrection: replacement.text)
+                }
                 if others.count >= Self.relatedMax || hits.count < limit { break }
             }
             return Array(others.prefix(Self.relatedMax))
         }
         return found ?? []
+    }
+}
+
+extension Memory {
+    /// Whether this is a part of a note or conversation, of which a correction would leave little.
+    public func isImportedTextLost(byCorrection text: String) -> Bool {
+        isMined && TextWarnings.dropsMost(of: content, for: text)
     }
 }
 

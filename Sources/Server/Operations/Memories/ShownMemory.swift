@@ -4,10 +4,15 @@ import JSON
 ///
 /// A derived title repeats the text, and keeps the first text after an update. The console follows the same rule.
 public struct ShownMemory {
+    /// The start of a note in which its heading and its front matter are expected.
+    private static let headingCharactersMax = 400
+
     /// The title for formats that have a column for it. An outdated derived title gives way to that of the current text,
     /// and a note has its present title.
     public let title: String
     public let hasDerivedTitle: Bool
+    /// The file of a note.
+    public let path: String?
 
     public init(_ memory: Memory) { self.init(memory.title, content: memory.content, metadata: memory.metadataObject) }
 
@@ -23,6 +28,7 @@ public struct ShownMemory {
         let isCurrent = current.matches(stored)
         hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
         let given = metadata[MetadataKey.minedTitle]?[DerivedTitle(of: stored).hash]?.stringValue ?? stored
+        path = NotePath.of(metadata)
         title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : given
     }
 
@@ -37,8 +43,14 @@ public struct ShownMemory {
         time(created: memory.createdAt, updated: memory.updatedAt, metadata: memory.metadataObject)
     }
 
-    /// Returns the content or a part of it, after the title if that says something else.
-    public func text(_ content: String) -> String { hasDerivedTitle ? content : "\(title): \(content)" }
+    /// Returns the content or a part of it, after the path of a note, and after the title if that says something else.
+    public func text(_ content: String) -> String {
+        guard let path else { return hasDerivedTitle ? content : "\(title): \(content)" }
+        // The number only makes the title unique.
+        let name = title.replacing(/\ \(\d+\)/, with: "")
+        let isRepeated = content.prefix(Self.headingCharactersMax).contains(name) || path.hasSuffix(name + ".md")
+        return isRepeated ? "\(path): \(content)" : "\(path) (\(name)): \(content)"
+    }
 
     /// Returns the mark of a memory that has a correction or a later fact with this id.
     public static func mark(supersededBy: String? = nil, followedBy: String? = nil) -> String? {
