@@ -44,10 +44,15 @@ public enum MemoryOutput {
 
     /// Prints the result of `list`.
     public static func listed(_ memories: [MemoryRecord], in namespace: String? = nil) {
-        rows(
-            memories, unit: "memory(ies)",
-            ifEmpty: "no memories stored" + (namespace.map { " in the namespace '\($0)'" } ?? ""))
+        rows(memories, unit: "memory(ies)", ifEmpty: "no memories stored" + place(namespace))
     }
+
+    /// Says that the options of `list` have ruled out every memory.
+    package static func noneMatches(in namespace: String?) {
+        Console.error("of the memories\(place(namespace)), none matches these options")
+    }
+
+    private static func place(_ namespace: String?) -> String { namespace.map { " in the namespace '\($0)'" } ?? "" }
 
     /// Prints the result of `search`.
     public static func found(_ memories: [MemoryRecord], query: String) {

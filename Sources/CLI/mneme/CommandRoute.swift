@@ -10,6 +10,9 @@ struct CommandRoute {
         "--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs", "--if-lease", "--connection",
     ]
 
+    /// What other stores call the everyday commands.
+    private static let synonyms = ["add": "remember", "save": "remember", "remove": "forget", "find": "recall"]
+
     private var command: any ParsableCommand.Type = Mneme.self
     private var path: [String] = []
     private var common: [String] = []
@@ -60,7 +63,9 @@ struct CommandRoute {
             return nil
         }
         var candidates = Mneme.paths(endingIn: word)
-        if let nearest = Spelling.nearest(to: word, in: command.subcommandNames) {
+        if path.isEmpty, let meant = Self.synonyms[word] {
+            candidates = [[meant]]
+        } else if let nearest = Spelling.nearest(to: word, in: command.subcommandNames) {
             candidates = [path + [nearest]] + (path.isEmpty ? candidates : [])
         } else if command.configuration.defaultSubcommand != nil {
             return nil
@@ -75,6 +80,14 @@ struct CommandRoute {
 struct UsageError: Error {
     let path: [String]
     let message: String
+
+    /// Unquoted words are not joined, because those that look like options would silently be missing from the text.
+    /// Call this in `run`: ArgumentParser validates a command before it names an unknown option.
+    static func refuse(unquoted words: ArraySlice<String>, of command: String) throws(UsageError) {
+        guard let word = words.first else { return }
+        throw UsageError(
+            path: [command], message: "unexpected argument '\(word)'; put a text of several words in quotes")
+    }
 
     var text: String {
         var command: any ParsableCommand.Type = Mneme.self

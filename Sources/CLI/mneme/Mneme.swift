@@ -48,7 +48,7 @@ struct Mneme: AsyncParsableCommand {
                     MCPCommand.self, ProjectCommand.self, ConnectionCommand.self, ModelCommand.self,
                     PersonalCommand.self,
                     StartCommand.self, DoctorCommand.self,
-                    CompletionsCommand.self,
+                    CompletionsCommand.self, CommandsCommand.self,
                 ]),
             CommandGroup(
                 name: "Data transfer",
@@ -91,7 +91,8 @@ struct Mneme: AsyncParsableCommand {
             guard let helpRequest = try await LegacyDispatch.run(words) else { return }
             words = helpRequest
         }
-        guard !words.isEmpty else { ProcessLifecycle.end(ExitStatus.usage, saying: helpMessage()) }
+        guard !words.isEmpty else { ProcessLifecycle.end(ExitStatus.usage, saying: Overview.text) }
+        if Overview.requests.contains(words) { return print(block: Overview.text) }
         // ArgumentParser would inspect every command first.
         if words == ["--version"] { return print(configuration.version) }
         var command = try CommandRoute(words).parse()

@@ -50,13 +50,12 @@ struct SearchCommand: AsyncParsableCommand {
             document["count"] = page.document["count"]
             document["hint"] = page.document["hint"]
             document["missing_shards"] = page.document["missing_shards"]
+            document["warning"] = page.document["warning"]
             document["results"] = page.document["results"]
             print(document.text)
             return
         }
-        if try await !RecalledText.printList(page.memories, read, cluster) {
-            MemoryOutput.found(page.memories, query: query)
-        }
+        try await RecalledText.printList(page.memories, read, cluster) { MemoryOutput.found($0, query: query) }
         page.printHint()
     }
 }
@@ -128,6 +127,7 @@ struct RecallCommand: AsyncParsableCommand {
         } else {
             MemoryOutput.recalled(page.memories, context: context, mode: mode, barShowsScore: true)
             for memory in page.memories {
+                RecalledText.notePath(of: memory)
                 guard let later = memory.followedBy.map(MemoryText.shortID) else { continue }
                 Console.error("note: \(MemoryText.shortID(memory.id)) may be outdated: see \(later)")
             }
@@ -177,8 +177,11 @@ struct ListCommand: AsyncParsableCommand {
             print(page.document.text)
             return
         }
-        if try await !RecalledText.printList(page.memories, read, cluster) {
-            MemoryOutput.listed(page.memories, in: namespace)
+        let hasConditions = [tier, since, until, tags, agentId].contains { $0 != nil } || metadata.filter != nil
+        if page.memories.isEmpty, hasConditions || offset > 0 {
+            MemoryOutput.noneMatches(in: namespace)
+        } else {
+            try await RecalledText.printList(page.memories, read, cluster) { MemoryOutput.listed($0, in: namespace) }
         }
         page.printHint()
     }
@@ -226,6 +229,7 @@ extension MemoryPage {
     }
 
     fileprivate func printHint() {
+        MemoryOutput.warn(document["warning"]?.stringValue)
         if missingShards.isEmpty, let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }
 }

@@ -27,18 +27,37 @@ enum RecalledText {
         return heading.escapedLine + ("\n" + text.escapedBlock).replacing("\n", with: "\n  ")
     }
 
-    /// Prints a list on a terminal, and marks its corrected memories.
-    /// - Returns: false if the caller must print the format for scripts.
+    /// Prints a list, and marks its corrected memories and the files of its notes.
+    /// - Parameter printColumns: Prints the format for scripts. The marks then go to standard error.
     static func printList(
-        _ memories: [MemoryRecord], _ read: ReadArguments, _ cluster: MemoryClient
-    ) async throws -> Bool {
+        _ memories: [MemoryRecord], _ read: ReadArguments, _ cluster: MemoryClient,
+        orElse printColumns: ([MemoryRecord]) -> Void
+    ) async throws {
         // The further reads need a leader, which a list with a weaker consistency does not.
-        guard MemoryText.current.usesColor, read.consistency == .linearizable, !memories.isEmpty else { return false }
-        for var memory in memories {
-            memory.fields["superseded_by"] = .optional(try await cluster.corrections(of: memory.id).successors.last)
-            Console.write(line(memory) + "\n")
+        let findsCorrections = read.consistency == .linearizable
+        if MemoryText.current.usesColor, findsCorrections, !memories.isEmpty {
+            for var memory in memories {
+                memory.fields["superseded_by"] = .optional(try await cluster.corrections(of: memory.id).successors.last)
+                Console.write(line(memory) + "\n")
+            }
+            return
         }
-        return true
+        printColumns(memories)
+        memories.forEach(notePath)
+        do throws(ClientError) {
+            for memory in memories where findsCorrections && Console.outputFailure == nil {
+                guard let current = try await cluster.corrections(of: memory.id).successors.last else { continue }
+                Console.error(
+                    "note: \(MemoryText.shortID(memory.id)) is outdated: corrected by \(MemoryText.shortID(current))")
+            }
+        } catch {
+            Console.error("note: cannot tell which of these memories were corrected: \(error)")
+        }
+    }
+
+    static func notePath(of memory: MemoryRecord) {
+        guard let path = NotePath.of(memory.fields["metadata"]?.objectValue ?? JSONObject()) else { return }
+        Console.error("note: \(MemoryText.shortID(memory.id)) is from \(path)")
     }
 
     /// Prints the warning and the related memories of a write to standard error, which scripts do not parse.

@@ -32,13 +32,10 @@ struct RememberSubcommand: AsyncParsableCommand {
         if words.isEmpty {
             throw ValidationError("give the text to remember; put -- before a text that starts with a dash")
         }
-        // Unquoted words are not joined, because those that look like options would silently be missing from the text.
-        if let word = words.dropFirst().first {
-            throw ValidationError("unexpected argument '\(word)'; put a text of several words in quotes")
-        }
     }
 
     func run() async throws {
+        try UsageError.refuse(unquoted: words.dropFirst(), of: "remember")
         let content = try Input.content(words.joined())
         let namespace = try await client.namespace(namespace)
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))

@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Operations
 import Projects
 import StoreAccess
 
@@ -83,10 +84,6 @@ struct StoreSubcommand: AsyncParsableCommand {
                 "give the text to store, as an argument or with --content; put -- before a text that starts with a dash"
             )
         }
-        // Unquoted words are not joined, because those that look like options would silently be missing from the text.
-        if let word = words.dropFirst(content == nil ? 1 : 0).first {
-            throw ValidationError("unexpected argument '\(word)'; put a text of several words in quotes")
-        }
     }
 
     private func chosenNamespace() async throws -> String {
@@ -99,6 +96,7 @@ struct StoreSubcommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        try UsageError.refuse(unquoted: words.dropFirst(content == nil ? 1 : 0), of: "store")
         let tier = try MemoryInput.validTier(tier)
         let content = try Input.content(content ?? words.joined())
         let namespace = try await chosenNamespace()
@@ -126,6 +124,19 @@ struct StoreSubcommand: AsyncParsableCommand {
                 for note in await Self.notes(on: receipt, cluster) { Console.error("note: \(note)") }
             }
             MemoryOutput.warn(receipt.warning)
+            if let title { MemoryOutput.warn(await Self.warning(ofTitle: title, in: namespace, cluster)) }
+        }
+    }
+
+    private static func warning(ofTitle title: String, in namespace: String, _ cluster: MemoryClient) async -> String? {
+        let search = ShownTitleSearch(title)
+        do {
+            let filter = MemoryFilter(namespace: namespace, limit: ShownTitleSearch.limit)
+            return search.warning(
+                among: try await cluster.search(search.words, filter).memories.map { .object($0.fields) })
+        } catch {
+            // For example, the key may write but not read.
+            return nil
         }
     }
 

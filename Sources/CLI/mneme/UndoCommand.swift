@@ -34,7 +34,7 @@ struct UndoCommand: AsyncParsableCommand {
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         var steps = Array(try await cluster.onEachShard(within: namespace, plan).joined())
         let count = steps.count { $0["action"] != "skip" }
-        if !client.json { show(steps, count: count) }
+        if !client.json { await show(steps, count: count, cluster) }
         let executes = count > 0 && !dryRun && (yes || confirms(count))
         if executes { await execute(&steps, cluster) }
         let results = Dictionary(grouping: steps) { $0["result"]?.stringValue ?? "skipped" }.mapValues(\.count)
@@ -76,14 +76,18 @@ struct UndoCommand: AsyncParsableCommand {
         return ["delete", "revert", "skip"].flatMap { action in steps.filter { $0["action"]?.stringValue == action } }
     }
 
-    private func show(_ steps: [JSONValue], count: Int) {
+    private func show(_ steps: [JSONValue], count: Int, _ cluster: MemoryClient) async {
         var table = TextTable(["ACTION", "ID", "NAMESPACE", "TITLE", "DETAIL"].map { ($0, .left) })
         for step in steps {
             let detail =
                 step["reason"]?.stringValue ?? step["version"].map { "to version \($0.text)" } ?? "the agent created it"
             let notes = [detail, step["needs_approval"] == true ? "needs approval" : nil, step["warning"]?.stringValue]
+            let title = await cluster.shownTitle(of: step.cell("id"), stored: step["title"]?.stringValue)
             table.add(
-                [step.cell("action"), MemoryText.shortID(step.cell("id")), step.cell("namespace"), step.cell("title")]
+                [
+                    step.cell("action"), MemoryText.shortID(step.cell("id")), step.cell("namespace"),
+                    title ?? step.cell("title"),
+                ]
                     + [notes.compactMap(\.self).joined(separator: "; ")])
         }
         if !steps.isEmpty { print(block: table.text) }

@@ -25,12 +25,14 @@ struct WatchCommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        let watch = try await client.memoryClient().watch(namespace: namespace, after: after, asAgent: asAgent)
+        let cluster = try await client.memoryClient()
+        let watch = try await cluster.watch(namespace: namespace, after: after, asAgent: asAgent)
         Console.error("watching after \(await watch.position)")
         do throws(ClientError) {
             while Console.outputFailure == nil, let change = try await watch.next() {
                 let document = JSONValue.object(change.document).adding("position", .string(change.position))
-                print(client.json ? document.text : Self.line(change))
+                let title = client.json ? nil : await cluster.shownTitle(of: change.id, stored: change.title)
+                print(client.json ? document.text : Self.line(change, title: title))
             }
         } catch {
             guard case .allEndpointsFailed = error else { throw error }
@@ -38,14 +40,14 @@ struct WatchCommand: AsyncParsableCommand {
         }
     }
 
-    private static func line(_ change: MemoryChange) -> String {
+    private static func line(_ change: MemoryChange, title: String?) -> String {
         func text(_ key: String) -> String? { change.document[key]?.stringValue }
         let link = text("target_id").map { "\(text("relation") ?? "") \(MemoryText.shortID($0))" }
         let isStandard = change.kind.hasPrefix("standard")
         let parts: [String?] = [
             text("at").map { "\($0.prefix(19))Z" }, change.kind.rightPadded(to: 8),
             isStandard || change.id.isEmpty ? nil : MemoryText.shortID(change.id), change.namespace,
-            link ?? change.title ?? text("key"), text("decision"),
+            link ?? title ?? text("key"), text("decision"),
             text("previous_namespace").map { "(moved from \($0))" }, change.agentID.map { "by \($0)" },
         ]
         return parts.compactMap { $0 }.joined(separator: "  ")

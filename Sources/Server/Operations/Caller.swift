@@ -37,7 +37,7 @@ public struct Caller: Sendable {
     var deferredAdmission: DeferredAdmission?
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var tracedIndexes: TracedIndexes?
-    /// Set for a write whose interface can show warnings.
+    /// Set for a request whose interface can show warnings.
     public var warnings: RequestWarnings?
     public var routing = RequestRouting()
 

@@ -1,7 +1,7 @@
 import JSON
 import Synchronization
 
-/// Collects what a successful write must tell its caller. The HTTP API and MCP add that to every result.
+/// Collects what a successful request must tell its caller. The HTTP API and MCP add that to every result.
 public final class RequestWarnings: Sendable {
     private let texts = Mutex<[String]>([])
 
@@ -9,7 +9,9 @@ public final class RequestWarnings: Sendable {
 
     public var isEmpty: Bool { texts.withLock { $0.isEmpty } }
 
-    public func add(_ text: String) { texts.withLock { $0.append(text) } }
+    public func add(_ text: String) { texts.withLock { if !$0.contains(text) { $0.append(text) } } }
+
+    func add(of filter: ValueFilter?) { if let warning = filter?.warning { add(warning) } }
 
     /// Adds the warnings to the member `warning` of an object, or as lines to a text.
     public func added(to result: JSONValue) -> JSONValue {

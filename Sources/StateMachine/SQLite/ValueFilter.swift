@@ -37,6 +37,8 @@ public struct ValueFilter: Hashable, Sendable {
 
     /// The filter as it was written.
     public let json: [UInt8]
+    /// Set if a member's name looks like an operator of another store, which writes those without `$`.
+    public let warning: String?
     fileprivate let condition: Condition
     /// The number of each member name that the filter uses.
     fileprivate let names: [[UInt8]: Int]
@@ -54,10 +56,10 @@ public struct ValueFilter: Hashable, Sendable {
             Result { () throws(Invalid) in
                 var parser = FilterParser(text: JSONText(bytes: bytes))
                 let root = try parser.filter(at: parser.text.skippingSpace(0), named: "filter", depth: 0)
-                return (root, parser.names)
+                return (root, parser.names, parser.warning)
             }
         }
-        (condition, names) = try parsed.get()
+        (condition, names, warning) = try parsed.get()
         nameLengths = names.keys.reduce(0) { $0 | 1 &<< UInt64($1.count) }
         self.json = json
     }
@@ -155,7 +157,10 @@ private struct FilterParser {
     let text: JSONText
     var names: [[UInt8]: Int] = [:]
     var conditionCount = 0
+    var warning: String?
 
+    private static let combinators: Set = ["and", "or", "not"]
+    private static let comparisons: Set = ["eq", "ne", "gt", "gte", "lt", "lte", "in", "nin", "contains"]
     private static let tooDeep = Invalid(
         message: "filter is nested more than \(ValueFilter.depthMax) levels deep; each dot in a name is one level")
 
@@ -174,10 +179,18 @@ private struct FilterParser {
                 let shown = String(decoding: name.prefix(40), as: UTF8.self)
                 conditions.append(try operation(shown, at: child.value, depth: depth + 1))
             } else {
+                if name.count <= 8 { checkForOperator(name, at: child.value, depth: depth) }
                 conditions.append(try member(name, at: child.value, depth: depth))
             }
         }
         return conditions.count == 1 ? conditions[0] : .all(conditions)
+    }
+
+    private mutating func checkForOperator(_ bytes: [UInt8], at offset: Int, depth: Int) {
+        let name = String(decoding: bytes, as: UTF8.self)
+        let isCombinator = text.kind(at: offset) == .array && Self.combinators.contains(name.lowercased())
+        guard warning == nil, isCombinator || (depth > 0 && Self.comparisons.contains(name)) else { return }
+        warning = "The filter looks for a member named \(name). The operator is written $\(name.lowercased())."
     }
 
     private mutating func member(_ name: [UInt8], at offset: Int, depth: Int) throws(Invalid) -> Condition {

@@ -2,8 +2,10 @@
 # shellcheck disable=SC2154  # `run` sources this file, and sets here, root and url.
 
 test_mneme_help() {
-    is $'MEMORY SUBCOMMANDS:\nDEVELOPER SUBCOMMANDS:' sed -n "1p;\$p" <(mneme --help | grep 'SUBCOMMANDS:$')
-    is '' grep_or_nothing '^ {20}' <(mneme --help)
+    is $'MEMORY SUBCOMMANDS:\nDEVELOPER SUBCOMMANDS:' sed -n "1p;\$p" <(mneme commands | grep 'SUBCOMMANDS:$')
+    is '' grep_or_nothing '^ {20}' <(mneme commands)
+    is 12 grep -cE '^  [a-z]+  +[A-Z]' <(mneme --help)
+    is '' sed -n '24,$p; /.\{81\}/p' <(mneme --help)
     has '^  -T, --title <title> +New title' mneme update --help
     has '^  --older-than-days ' mneme help archive purge
     has '^  --endpoints ' mneme --json pending list -h
@@ -13,7 +15,7 @@ test_mneme_help() {
     for shell in bash zsh fish; do has 'older-than-days' mneme completions $shell; done
     ends 2 csh mneme completions csh
     # Every command that ai-memory has, except man, is a command of mneme too.
-    is man comm -23 <(ai-memory --help | grep -oP '^  \K[a-z][a-z-]+' | sort) <(mneme --help | grep -oP '^  \K[a-z-]+' | sort)
+    is man comm -23 <(ai-memory --help | grep -oP '^  \K[a-z][a-z-]+' | sort) <(mneme commands | grep -oP '^  \K[a-z-]+' | sort)
 }
 
 grep_or_nothing() { grep -E "$@" || [ $? = 1 ]; }
@@ -25,6 +27,9 @@ test_mneme_reference_pages_are_current() {
 test_mneme_usage_errors() {
     ends 2 "did you mean 'mneme recall'\?" mneme recal deploy
     ends 2 "did you mean .*'mneme cluster status'" mneme status
+    ends 2 "did you mean 'mneme remember'\?" mneme add tea
+    ends 2 "Unknown option '--tags'" mneme remember tea --tags ops
+    ends 2 "Unknown option '--label'" mneme store tea --label ops
     ends 2 "did you mean 'mneme cluster status'\?" mneme --json cluster stats
     ends 2 "did you mean 'mneme mcp install'\?" mneme mcp instal --client claude
     ends 2 "did you mean 'list'\?" mneme archive lst

@@ -99,7 +99,7 @@ test_as_mneme() {
     holds '.total == 0' --db scratch.db stats
     is "updated: $id [New]" env -u MNEME_ENDPOINTS mneme --endpoints "$url" update "$id" -T New
     has '"format_version": 2' mneme export
-    has '^  auto-consolidate ' mneme --help
+    has '^  auto-consolidate ' mneme commands
     has '^USAGE: mneme pending approve' mneme pending approve --help
     ends 2 'unexpected argument' mneme stats --db x
     AI_MEMORY_DB=elsewhere.db holds '.total == 1' stats

@@ -32,8 +32,14 @@ enum MemoryTools {
                 return result.adding("duplicate", true).adding("action", "updated existing memory")
             }
             let similar = stored.similarIDs ?? []
+            if let warning = await warning(ofTitleOf: input, call) { call.caller.warnings?.add(warning) }
             return result.adding("potential_contradictions", similar.isEmpty ? nil : .strings(similar))
         }
+    }
+
+    private static func warning(ofTitleOf input: CreateInput, _ call: ToolCall) async -> String? {
+        let search = ShownTitleSearch(input.title)
+        return search.warning(among: await call.operations.candidates(for: search, in: input.namespace, call.caller))
     }
 
     private static func createInput(_ call: ToolCall) throws -> CreateInput {

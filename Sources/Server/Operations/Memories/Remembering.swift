@@ -162,6 +162,7 @@ extension MemoryOperations {
         guard (0...Self.currentOffsetMax).contains(offset) else {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
         }
+        caller.warnings?.add(of: filter)
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
         let reach = ShardReach(project: namespace, shared: shared)
         return try await read(within: reach, caller) { (caller) throws(OperationError) in
