@@ -12,6 +12,7 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 import unittest
 
 from axe_playwright_python.sync_playwright import Axe
@@ -402,6 +403,16 @@ class Changing(OwnNode):
         self.press("Delete")
         self.sees("permission denied")
         self.press("Cancel")
+        self.press("Forget")
+        self.press("Forget")
+        self.sees("permission denied")
+        self.press("Cancel")
+        self.press("Correct")
+        page.get_by_label("New text").fill("Another plan")
+        self.press("Correct")
+        self.sees("permission denied")
+        page.once("dialog", lambda question: question.accept())
+        self.press("Cancel")
         self.press("Acting as reader")
         self.examine("identity")
         self.press("Cancel")
@@ -452,8 +463,11 @@ class Sharing(OwnNode):
 
     def test_a_delete_is_undone(self):
         memory_id = self.node.store("Lantern", "In the cellar")
+        other = self.node.store("Ladder")
+        self.node.call("POST", "links", {"source_id": memory_id, "target_id": other})
         page = self.open(self.node.url, f"memories?id={memory_id}")
         self.press("Delete")
+        expect(page.get_by_role("dialog")).to_contain_text("You can restore the memory from its history.")
         self.press("Delete")
         self.sees("This memory was deleted by console")
         page.reload()
@@ -461,8 +475,9 @@ class Sharing(OwnNode):
         self.examine("deleted")
         self.press("Undo the delete")
         self.press("Restore")
-        expect(page.locator(".row .title")).to_have_text(["Lantern"])
+        expect(page.locator(".row .title")).to_have_text(["Lantern", "Ladder"])
         self.assertEqual(self.memory(memory_id)["content"], "In the cellar")
+        expect(page.locator(".memory .lines a")).to_have_text(["Ladder"])
 
     def test_an_erasure_is_confirmed_and_waits_for_a_stopped_node(self):
         nodes = self.enterContext(cluster())
@@ -806,6 +821,189 @@ class Facts(OwnNode):
             with page.expect_response(lambda response: f"/api/v1/{path}" in response.url) as answer:
                 page.goto(f"{self.node.url}/console/#/memories?namespace=a&tier=long&agent=a&tag=a&{query}")
             self.assertEqual([answer.value.status, answer.value.json().get("warning")], [200, None])
+
+
+class CorrectingAndForgetting(OwnNode):
+    def correct(self, text):
+        self.press("Correct")
+        self.page.get_by_label("New text").fill(text)
+        self.press("Correct")
+
+    def test_a_correction_replaces_a_memory_which_then_offers_no_other(self):
+        old = self.node.remember("The office is in Bonn")
+        page = self.open(self.node.url, f"memories?id={old}", **LOOKS["narrow"])
+        self.press("Correct")
+        expect(page.get_by_label("New text")).to_have_value("The office is in Bonn")
+        self.press("Correct")
+        self.sees("still the old text")
+        self.examine("correct")
+        page.get_by_label("New text").fill("The office is in Graz")
+        self.press("Correct")
+        expect(page.locator(".memory > .content")).to_have_text("The office is in Graz")
+        [new] = self.node.call("GET", f"memories/{old}?successors=true")["successors"]
+        self.assertEqual(self.memory(new)["metadata"]["agent_id"], "console")
+        page.locator(".memory .lines a").click()
+        expect(page.locator(".memory .outdated")).to_contain_text(f"corrected by {new[:8]}")
+        expect(page.get_by_role("button", name="Correct", exact=True)).to_have_count(0)
+
+    def test_a_correction_that_comes_second_is_refused_and_keeps_what_was_typed(self):
+        old = self.node.remember("The office is in Bonn")
+        page = self.open(self.node.url, f"memories?id={old}")
+        self.press("Correct")
+        page.get_by_label("New text").fill("The office is in Linz")
+        new = self.node.correct(old, "The office is in Graz")
+        self.press("Correct")
+        expect(page.get_by_role("alert")).to_contain_text(new)
+        expect(page.get_by_label("New text")).to_have_value("The office is in Linz")
+        expect(page.locator(".memory .outdated")).to_contain_text(new[:8])
+
+    def test_a_correction_shows_its_warning_and_the_copies_that_are_still_current(self):
+        text = " ".join(f"Room {number} of the office is in Bonn." for number in range(20))
+        old = self.node.store("Rooms", text)
+        self.node.store("Copy of the rooms", text)
+        page = self.open(self.node.url, f"memories?id={old}")
+        self.correct("We moved")
+        expect(page.locator("#warning")).to_contain_text("The old text said much more")
+        expect(page.locator("#warning a")).to_have_text(["Copy of the rooms"])
+        self.examine("correction-warning")
+
+    def test_a_policy_queues_a_correction_and_refuses_to_forget(self):
+        old = self.node.remember("The office is in Bonn", namespace="ops")
+        policy = {"write": "approve", "delete": "approve"}
+        self.node.call("POST", "namespaces", {"namespace": "ops", "governance": policy}, "grace")
+        page = self.open(self.node.url, f"memories?id={old}")
+        self.correct("The office is in Graz")
+        self.sees("Your request waits under Approvals")
+        expect(page.locator("#waiting")).to_contain_text("1")
+        self.press("Forget")
+        self.press("Forget")
+        expect(page.get_by_role("alert")).to_contain_text("approval")
+        self.assertEqual(self.memory(old)["content"], "The office is in Bonn")
+
+    def test_a_forgotten_correction_warns_and_is_restored(self):
+        old = self.node.remember("The office is in Bonn")
+        new = self.node.correct(old, "The office is in Graz")
+        page = self.open(self.node.url, f"memories?id={new}")
+        self.press("Forget")
+        self.examine("forget")
+        self.press("Forget")
+        self.sees("choose Restore here or under Archive")
+        expect(page.locator("#warning")).to_contain_text("current again")
+        expect(page.locator(".row .excerpt")).to_have_text(["The office is in Bonn"])
+        [archived] = self.node.call("GET", "archive")["archived"]
+        self.assertEqual(archived["archive_reason"], "forget")
+        self.press("Restore")
+        self.press("Restore")
+        expect(page.locator(f".row[data-id='{old}'] .outdated")).to_contain_text(new[:8])
+
+    def test_a_memory_that_is_already_gone_is_not_called_forgotten(self):
+        memory_id = self.node.store("Lantern")
+        self.open(self.node.url, f"memories?id={memory_id}")
+        self.press("Forget")
+        self.node.call("DELETE", f"memories/{memory_id}", agent="ada")
+        self.press("Forget")
+        self.sees("was removed since you opened it")
+
+
+class Notes(OwnNode):
+    """Files that `mneme mine` has stored."""
+
+    def mine(self, files):
+        """Returns the ids of the notes by their paths in a new repository."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        subprocess.run(["git", "init", "--quiet", folder], check=True)
+        for path, text in files.items():
+            (folder / path).parent.mkdir(exist_ok=True)
+            (folder / path).write_text(text)
+        command = self.enterContext(Program("mine", folder, "-n", "shop", "--endpoints", self.node.url))
+        self.assertEqual(command.process.wait(PATIENCE_SECONDS), 0, command.output.read_text())
+        rows = self.node.call("GET", "memories")["memories"]
+        return {row["metadata"]["mined_id"].split("//")[1]: row["id"] for row in rows}
+
+    def test_every_view_names_the_file(self):
+        ids = self.mine({"api/README.md": "# Setup\nPort 8001", "billing/README.md": "# Setup\nPort 8002"})
+        billing = ids["billing/README.md"]
+        self.node.call("POST", "links", {"source_id": ids["api/README.md"], "target_id": billing})
+        for section in ("memories", "memories?q=8002", "memories?q=8002&mode=search", f"graph?id={billing}",
+                        f"memories?id={ids['api/README.md']}"):
+            with self.subTest(section):
+                page = self.open(self.node.url, section)
+                expect(page.locator("main")).to_contain_text("billing/README.md")
+                expect(page.locator("main")).not_to_contain_text("Setup (2)")
+        page = self.open(self.node.url, f"memories?id={billing}")
+        expect(page.locator(".memory h2")).to_have_text("billing/README.md")
+        self.press("Edit")
+        expect(page.get_by_label("Title")).to_have_value(self.memory(billing)["title"])
+
+    def test_the_path_follows_the_rule_of_the_node(self):
+        def note(title, mined_id, source="mine-markdown"):
+            metadata = {"mined_from": source, "mined_id": mined_id, "mined_path": "/home/ada/shop/a.md"}
+            return {"title": title, "content": "# Setup\nPort 8001", "metadata": metadata}
+        examples = [
+            (note("Setup (2)", "shop//api/a.md"), "api/a.md"),
+            (note("ports (2)", "shop//ports.md"), "ports.md"),
+            (note("Hosts (2)", "shop//a.md"), "a.md (Hosts)"),
+            (note("Setup (part 2)", "shop//a.md"), "a.md (Setup (part 2))"),
+            (note("Setup", "shop//a.md#checkout-12ab"), "/home/ada/shop/a.md"),
+            (note("Setup", "/notes/a.md"), "/notes/a.md"),
+            (note("Setup", "12ab"), "Setup"),
+            (note("Setup", 7), "Setup"),
+            (note("Setup", "shop//a.md", "mine-slack"), "Setup"),
+        ]
+        titles = self.open(self.node.url).evaluate("""async (memories) => {
+          const { shown } = await import(new URL('format.js', location.href));
+          return memories.map((memory) => shown(memory).title);
+        }""", [memory for memory, _ in examples])
+        self.assertEqual(titles, [title for _, title in examples])
+
+    def test_a_note_offers_no_correction_and_forgetting_it_names_its_file(self):
+        ids = self.mine({"api/README.md": "# Setup\nPort 8001"})
+        page = self.open(self.node.url, f"memories?id={ids['api/README.md']}")
+        self.sees("To correct this note, edit its file")
+        expect(page.get_by_role("button", name="Correct", exact=True)).to_have_count(0)
+        self.press("Forget")
+        self.sees("The text is from api/README.md, and returns with the next mneme mine unless you edit that file.")
+        self.examine("forget-note")
+        self.press("Forget")
+        self.sees("This memory was archived")
+        expect(page.locator(".memory h2")).to_have_text("api/README.md")
+        page.get_by_role("link", name="Archive").click()
+        expect(page.locator("li.card h2")).to_have_text("api/README.md")
+
+    def test_front_matter_is_shown_as_names_and_values(self):
+        front = f"# A comment\ntitle: *Ports*\ntags:\n- a\n- b\ndraft:\nowner:\n  name: Ada\n{MARKUP}: {MARKUP}\nstray"
+        names = ["No name", "title", "tags", "draft", "owner", MARKUP, "No name"]
+        values = ["# A comment", "*Ports*", "- a\n- b", "", "  name: Ada", MARKUP, "stray"]
+        memory_id = self.mine({"ports.md": f"---\n{front}\n---\nUse **8001**."})["ports.md"]
+        for look, options in LOOKS.items():
+            page = self.open(self.node.url, f"memories?id={memory_id}", **options)
+            expect(page.locator(".front-matter dt")).to_have_text(names)
+            self.assertEqual(page.locator(".front-matter dd").all_text_contents(), values)
+            expect(page.locator(".memory .markdown > p")).to_have_text(["Use 8001."])
+            expect(page.locator("main img")).to_have_count(0)
+            self.examine(f"note-{look}")
+        for section in ("memories", "memories?q=8001", "memories?q=Ada"):
+            expect(self.open(self.node.url, section).locator(".row .excerpt")).to_have_text(["Use 8001."])
+        self.node.call("POST", "archive", {"ids": [memory_id]}, "ada")
+        for section in ("archive", f"memories?id={memory_id}"):
+            expect(self.open(self.node.url, section).locator(".front-matter dt")).to_have_text(names)
+
+    def test_only_a_closed_block_of_names_that_starts_a_note_is_front_matter(self):
+        def note(content, part=1):
+            return {"content": content, "metadata": {"mined_from": "mine-markdown", "mined_part": part}}
+        examples = [
+            (note("---\r\n  a: 1\r\n  b: 2\r\n---\r\nText"), ["a", "b"]),
+            (note("---\na: 1\n---"), ["a"]),
+            (note("---\na: 1\nText"), []),
+            (note("---\nText\n---\nMore"), []),
+            (note("---\na: 1\n---\nText", part=2), []),
+            ({"content": "---\na: 1\n---\nText"}, []),
+        ]
+        found = self.open(self.node.url).evaluate("""async (memories) => {
+          const { memoryText } = await import(new URL('markdown.js', location.href));
+          return memories.map((memory) => [...memoryText(memory).querySelectorAll('dt')].map((dt) => dt.textContent));
+        }""", [memory for memory, _ in examples])
+        self.assertEqual(found, [names for _, names in examples])
 
 
 class Markdown(OwnNode):

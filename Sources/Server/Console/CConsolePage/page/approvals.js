@@ -32,7 +32,7 @@ async function request(action, signal, decided) {
   // Only the whole memory tells whether a title is derived. If its history cannot be read either, the id names it.
   const stored = target ?? (action.memory_id && (await readHistory(action.memory_id, signal).catch(() => null))?.versions[0]);
   const memory = isWrite ? { ...stored, ...subject } : stored;
-  const { title, label } = name(memory?.title) && name(memory.content) ? shown(memory) : { label: action.memory_id };
+  const { title, label, path } = name(memory?.title) && name(memory.content) ? shown(memory) : { label: action.memory_id };
   const content = name(subject.content) ?? (!title && name(memory?.content));
   const id = target?.id ?? action.memory_id;
   const caption = title ?? (id ? `Memory ${shortID(id)}` : 'New memory');
@@ -45,7 +45,8 @@ async function request(action, signal, decided) {
   const details = ['tier', 'priority', 'tags', 'expires_at', 'to_namespace', 'supersedes', 'archive_reason', 'metadata']
     .filter((key) => action.payload[key] !== undefined).map((key) => `${key}: ${JSON.stringify(action.payload[key])}`);
   // Whoever approves a write must be able to see all that it stores.
-  if (isWrite && !title && subject.title && subject.title !== content) details.push(`title: ${JSON.stringify(subject.title)}`);
+  const hidesTitle = !title || path;
+  if (isWrite && hidesTitle && subject.title && subject.title !== content) details.push(`title: ${JSON.stringify(subject.title)}`);
   return h('li.card', { 'data-id': action.id },
     h('p.meta', {}, badge(...kinds.get(action.action_type) ?? [action.action_type]),
       h('a', { href: place('namespaces', { name: action.namespace }) }, action.namespace),

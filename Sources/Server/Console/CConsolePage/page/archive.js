@@ -6,7 +6,7 @@ import {
 } from './dom.js';
 import { agent, ago, shown } from './format.js';
 import { keepCurrent } from './live.js';
-import { markdown } from './markdown.js';
+import { memoryText } from './markdown.js';
 
 /**
  * @typedef {Omit<import('./overview.js').Memory, 'tags'> & {tags: string, archived_at: string, archive_reason: string}}
@@ -26,7 +26,7 @@ function entry(memory, restored) {
   const restore = () => write('POST', `/api/v1/archive/${encodeURIComponent(memory.id)}/restore`)
     .then(() => restored(memory), (error) => fill(said, problem(error)));
   const { title, label } = shown(memory);
-  const [text, isLong] = [markdown(memory.content), memory.content.length > foldedCharacters];
+  const [text, isLong] = [memoryText(memory), memory.content.length > foldedCharacters];
   const start = isLong ? h('p', { dir: 'auto' }, label) : text;
   return h('li.card', { 'data-id': memory.id },
     h('div.heading.unbroken', {}, title ? h('h2', { dir: 'auto' }, title) : start,

@@ -21,7 +21,7 @@ const hiddenMetadata = ['agent_id', 'updated_by', 'derived_title', 'mneme_stated
  */
 function fieldText(memory, name) {
   const value = memory[name];
-  if (name === 'title') return shown(memory).title || '';
+  if (name === 'title') return shown(memory).ownTitle || '';
   if (name === 'tags') return (value || []).join(', ');
   if (name !== 'metadata') return String(value);
   return Object.entries(value || {}).filter(([key]) => !hiddenMetadata.includes(key))

@@ -1,4 +1,4 @@
-// Creates, edits and deletes memories. No write replaces a state that the visitor has not seen.
+// Creates, edits, corrects, forgets and deletes memories. No edit or delete replaces a state that the visitor has not seen.
 import { get, memoryPath, optional, write } from './api.js';
 import { conflict } from './conflict.js';
 import { button, field, formDialog, h, select, toast } from './dom.js';
@@ -9,7 +9,7 @@ const tiers = [['short', 'Short: hours'], ['mid', 'Mid: days'], ['long', 'Long: 
 export const waitsForApproval = 'The policy of this namespace asks for approval. Your request waits under Approvals.';
 
 /** Without `derived_title`, a derived title shows once the text differs, so the editor has to offer it. */
-const editedTitle = (memory) => (memory.metadata?.derived_title ? shown(memory).title ?? '' : memory.title);
+const editedTitle = (memory) => (memory.metadata?.derived_title ? shown(memory).ownTitle ?? '' : memory.title);
 
 /** The fields as their controls would hold them, which changes line ends. So a field that nobody touches is not sent. */
 const texts = (memory) => ({
@@ -28,6 +28,8 @@ function body(typed, names, knownTags = []) {
   const values = { ...typed, tags: parsedTags(typed.tags, knownTags), priority: Number(typed.priority) };
   return Object.fromEntries(names.map((name) => [name, values[name]]));
 }
+
+const confirmDiscard = () => window.confirm('Discard what you have typed?');
 
 function form(memory) {
   const controls = {
@@ -51,8 +53,7 @@ function form(memory) {
     h('div.columns', {}, labelled('namespace'), labelled('tags', 'Separated by commas'), labelled('tier'),
       labelled('priority', 'From 1 to 10')),
   ];
-  const mayClose = () => Object.entries(read()).every(([name, text]) => text === first[name])
-    || window.confirm('Discard what you have typed?');
+  const mayClose = () => Object.entries(read()).every(([name, text]) => text === first[name]) || confirmDiscard();
   return { content, read, set, mayClose, controls };
 }
 
@@ -130,6 +131,49 @@ export function editMemory(memory, done) {
   formDialog({ title: 'Edit memory', content: [signed, content], action: 'Save', submit, mayClose, kind: '.wide' });
 }
 
+/** `done(id)` is called with the correction, or with the old memory while that waits for approval. */
+export function correctMemory(memory, done) {
+  const input = h('textarea', { required: true, rows: 9, dir: 'auto' });
+  const first = texts(memory).content;
+  input.value = first;
+  const submit = async () => {
+    if (input.value.trim() === first.trim()) throw new Error('This is still the old text. Change it, or cancel.');
+    const options = { body: { content: input.value, source: 'user' } };
+    const answer = await write('POST', `${memoryPath(memory.id, 'v2')}/correct`, options).catch((error) => {
+      // Somebody else has corrected or removed it.
+      if (error.status === 409 || error.status === 404) done(memory.id);
+      throw error;
+    });
+    toast(answer.isPending ? waitsForApproval : 'The memory is corrected.');
+    done(answer.isPending ? memory.id : answer.body.id);
+  };
+  const mayClose = () => input.value === first || confirmDiscard();
+  const content = field('New text', input,
+    'Write the complete statement. Recall then puts it first, and marks the old text as outdated.');
+  formDialog({ title: 'Correct memory', content, action: 'Correct', submit, mayClose, kind: '.wide' });
+}
+
+function adviceForRemoval(memory) {
+  const { path } = shown(memory);
+  return path && h('p.notice.warn', {}, 'The text is from ', h('code', {}, path), ', and returns with the next ',
+    h('code', {}, 'mneme mine'), ' unless you edit that file.');
+}
+
+export function forgetMemory(memory, done) {
+  const submit = async () => {
+    const answer = await write('POST', '/api/v1/archive', { body: { ids: [memory.id], reason: 'forget' } });
+    done(memory.id);
+    if (!answer.body.count) throw new Error('This memory was removed since you opened it. Cancel, and look at it again.');
+    toast('The memory is forgotten. To get it back, choose Restore here or under Archive.');
+  };
+  const content = [
+    h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
+      ' will no longer appear in results. It goes to the archive, from which you can restore it.'),
+    adviceForRemoval(memory),
+  ];
+  formDialog({ title: 'Forget this memory?', content, action: 'Forget', submit });
+}
+
 export function deleteMemory(memory, done) {
   const submit = async () => {
     const answer = await write('DELETE', memoryPath(memory.id), { version: memory.version }).catch((error) => {
@@ -140,7 +184,10 @@ export function deleteMemory(memory, done) {
     toast(answer.isPending ? waitsForApproval : 'The memory is deleted.');
     done(memory.id);
   };
-  const content = h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
-    ' and its links will be deleted. You can restore the memory from its history, but not the links.');
+  const content = [
+    h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
+      ' and its links will be deleted. You can restore the memory from its history.'),
+    adviceForRemoval(memory),
+  ];
   formDialog({ title: 'Delete this memory?', content, action: 'Delete', submit, isDangerous: true });
 }

@@ -3,7 +3,7 @@ import { get, memoryWithCorrection, recall } from './api.js';
 import { badge, empty, fill, h, loader, pager, segments, select, update } from './dom.js';
 import { agent, ago, counted, expiry, outdated, shortened, shown, total } from './format.js';
 import { afterChanges, concernsCorrections, keepCurrent } from './live.js';
-import { markdown } from './markdown.js';
+import { markdown, splitFrontMatter } from './markdown.js';
 import { scoreLine } from './score.js';
 
 const pageRows = 25;
@@ -74,9 +74,14 @@ function excerpt(content, pattern) {
   return start && start <= first ? `… ${from(start)}` : from(0);
 }
 
-/** The part of a recalled memory that best matches the question. */
-function passage({ content, snippet }) {
-  const part = snippet.trim();
+/** The part of a recalled memory that best matches the question, as far as it lies in `body`. */
+function partInBody({ content, snippet }, body) {
+  const part = snippet?.trim() ?? '';
+  if (body.includes(part) || !content.includes(part)) return part;
+  return part.slice(content.length - body.length - content.indexOf(part)).trim();
+}
+
+function passage(content, part) {
   const text = markdown(part).textContent.trim();
   return `${content.trim().startsWith(part) ? '' : '… '}${text}${content.trim().endsWith(part) ? '' : ' …'}`;
 }
@@ -118,11 +123,13 @@ function corrections(results, signal) {
 
 function row(memory, mark, pattern, href, onclick) {
   const { title } = shown(memory);
+  const { body } = splitFrontMatter(memory);
+  const part = partInBody(memory, body);
   return h('li', {}, h('a.row', { href, onclick, 'data-id': memory.id },
     title && h('span.title', { dir: 'auto' }, marked(shortened(title, excerptCharacters), pattern)),
-    memory.snippet
-      ? h('span.excerpt.passage', { dir: 'auto' }, marked(passage(memory), pattern))
-      : h('span.excerpt', { dir: 'auto' }, marked(excerpt(memory.content, pattern), pattern)),
+    part
+      ? h('span.excerpt.passage', { dir: 'auto' }, marked(passage(body, part), pattern))
+      : h('span.excerpt', { dir: 'auto' }, marked(excerpt(body, pattern), pattern)),
     h('span.meta', {}, mark, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
       h('span', {}, memory.tier), expiry(memory.expires_at),
       memory.tags.slice(0, tagsShown).map((tag) => h('span.tag', { dir: 'auto' }, `#${shortened(tag, 30)}`)),

@@ -107,14 +107,40 @@ function hasDerivedTitle({ title, content, metadata }) {
   return / #[0-9a-f]{12}/.test(title) && title.includes(` #${textHash(content)}`);
 }
 
+/** The start of a note in which its heading and its front matter are expected. */
+const headingCharactersMax = 400;
+
+export const isNote = (memory) => memory.metadata?.mined_from === 'mine-markdown';
+
+/** The file of a note that `mneme mine` has stored, or null. It follows the node's `NotePath`. */
+function notePath(memory) {
+  const id = isNote(memory) && name(memory.metadata.mined_id);
+  if (!id) return null;
+  // Two checkouts have a note at this path, so only the absolute path tells them apart.
+  if (id.includes('#checkout-')) return name(memory.metadata.mined_path);
+  if (id.includes('//')) return id.slice(id.indexOf('//') + 2);
+  return id.startsWith('/') ? id : null;
+}
+
+/** The path, and the title if that says something else. It follows the node's `ShownMemory`. */
+function noteTitle(path, title, content) {
+  // The number only makes the title unique.
+  const unnumbered = (title ?? '').replace(/ \(\d+\)/g, '');
+  const isRepeated = content.slice(0, headingCharactersMax).includes(unnumbered) || path.endsWith(`${unnumbered}.md`);
+  return isRepeated ? path : `${path} (${unnumbered})`;
+}
+
 /**
- * Decides how every view shows a memory. `title` is null if it was derived, because it then repeats the text, or keeps
- * one that was edited out. `label` names the memory where its text is not shown.
+ * Decides how every view shows a memory. `ownTitle` is null if it was derived, because it then repeats the text, or
+ * keeps one that was edited out. `title` is the same, except that it names the `path` of a note. `label` names the
+ * memory where its text is not shown.
  */
 export function shown(memory) {
   const present = name(memory.metadata?.mined_title?.[textHash(memory.title)]);
-  const title = hasDerivedTitle(memory) ? null : present ?? memory.title;
-  return { title, label: title ?? shortened(memory.content.trim(), 120).replace(/\s+/g, ' ') };
+  const ownTitle = hasDerivedTitle(memory) ? null : present ?? memory.title;
+  const path = notePath(memory);
+  const title = path ? noteTitle(path, ownTitle, memory.content) : ownTitle;
+  return { title, ownTitle, path, label: title ?? shortened(memory.content.trim(), 120).replace(/\s+/g, ' ') };
 }
 
 /** Says that a memory is or may be outdated, or is null. `refer(id)` shows the newer memory. */

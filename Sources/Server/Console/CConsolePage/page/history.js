@@ -6,7 +6,7 @@ import { badge, button, fill, formDialog, h, problem, toast } from './dom.js';
 import { waitsForApproval } from './editor.js';
 import { eraseButton } from './erasure.js';
 import { agent, ago, shortID, shown } from './format.js';
-import { markdown } from './markdown.js';
+import { memoryText } from './markdown.js';
 
 /**
  * @typedef {import('./comparison.js').Fields} Fields
@@ -120,6 +120,6 @@ export function removedMemory(history, signal, changed) {
     memoryHeading(last),
     h('p.notice.warn.byline', {}, `This memory was ${state}`, remover && ` by ${remover}`,
       removed && [' ', ago(removed.at)], '.'),
-    markdown(last.content),
+    memoryText(last),
     h('section.part-of', {}, h('h3', {}, 'History'), versionList(history, null, signal, changed)));
 }

@@ -7,7 +7,8 @@ import { caller, events, get, key, theme } from './api.js';
 import { approvalsView, concernsRequests } from './approvals.js';
 import { archiveView } from './archive.js';
 import { clusterView } from './cluster.js';
-import { button, dialog, facts, fill, h, heading, problem, repeat, update } from './dom.js';
+import { button, dialog, facts, fill, h, heading, memoryLink, problem, repeat, update } from './dom.js';
+import { shown } from './format.js';
 import { graphView } from './graph.js';
 import { leasesView } from './leases.js';
 import { afterChanges, follow } from './live.js';
@@ -56,14 +57,22 @@ function route() {
   return show(name[0].toUpperCase() + name.slice(1), (signal) => sections.get(name)(parameters, signal));
 }
 
-/** Shows the warning of a write until it is dismissed, or until the next write. An erasure's dialog shows its own. */
-function showWarning({ warning, erasure }) {
+/**
+ * Shows the warning of a write, and the copies that a correction has left, until they are dismissed or until the next
+ * write. An erasure's dialog shows its own.
+ */
+function showWarning({ warning, erasure, related = [] }) {
   const dismiss = () => {
     fill(byID('warning'));
     main.focus({ preventScroll: true });
   };
-  fill(byID('warning'), warning && !erasure
-    && h('div.notice.warn.heading.unbroken', {}, h('p', {}, `Warning: ${warning}`), button('Dismiss', dismiss)));
+  const lines = [
+    warning && !erasure && h('p', {}, `Warning: ${warning}`),
+    ...related.map((copy) =>
+      h('p', {}, 'This resembles the old text, and is still current: ', memoryLink(copy.id, shown(copy).label))),
+  ];
+  fill(byID('warning'), lines.some(Boolean)
+    && h('div.notice.warn.heading.unbroken', {}, h('div', {}, lines), button('Dismiss', dismiss)));
 }
 
 async function start() {

@@ -2,10 +2,12 @@
 // Renders the common subset of Markdown as DOM nodes. HTML in the text stays text, and no image is loaded.
 //
 // Nesting is bounded and no text is scanned twice on one level, so the cost is linear in the length of the text.
+import { isNote } from './format.js';
 
 /**
  * @typedef {Node | string} Child
  * @typedef {{mark: string, index: number}} Opener An unmatched delimiter, and its place among the children.
+ * @typedef {{name: string, lines: string[]}} Field A comment or a stray line has an empty name.
  * @typedef {[HTMLElement, number] | null} Block An element and the index of the line after it, or null for no match.
  */
 
@@ -295,3 +297,54 @@ function blocks(lines, depth) {
 
 /** @param {string} text */
 export const markdown = (text) => element('div', blocks(text.split(/\r\n?|\n/), 0), { class: 'content markdown' });
+
+/**
+ * Divides front matter into fields. Values stay as they were written, since YAML would drop comments and change some.
+ * @param {string[]} lines
+ */
+function fieldsOf(lines) {
+  /** @type {Field[]} */
+  const fields = [];
+  const first = endOfRun(lines, 0, isBlank);
+  const margin = (lines[first] || '').search(/\S/);
+  for (const whole of lines.slice(first)) {
+    const line = outdented(whole, margin);
+    const last = fields[fields.length - 1];
+    const colon = /^[\s#]|^-( |$)/.test(line) ? -1 : line.search(/:(\s|$)/);
+    if (colon > 0) fields.push({ name: line.slice(0, colon), lines: [line.slice(colon + 1).trimStart()] });
+    else if (last && /^(\s|-( |$)|[\]}]|$)/.test(line)) last.lines.push(line);
+    else fields.push({ name: '', lines: [line] });
+  }
+  return fields;
+}
+
+/**
+ * Returns the fields of a note's front matter, and the text after it. Only the first part of a note has any.
+ * @param {import('./comparison.js').Fields} memory
+ * @returns {{fields: Field[], body: string}}
+ */
+export function splitFrontMatter(memory) {
+  const isFirstPart = isNote(memory) && !(memory.metadata.mined_part > 1);
+  const found = isFirstPart && /^\s*---[ \t]*\r?\n([^]*?)\n[ \t]*---[ \t]*(?:\r?\n|$)/.exec(memory.content);
+  const fields = found ? fieldsOf(found[1].split(/\r\n?|\n/)) : [];
+  // Without any name, these are two rules with text between them.
+  if (!found || !fields.some((field) => field.name)) return { fields: [], body: memory.content };
+  return { fields, body: memory.content.slice(found[0].length) };
+}
+
+/** @param {Field} field */
+const fieldRow = ({ name, lines }) => element('div', [
+  element('dt', [name || element('span', ['No name'], { class: 'unseen' })], { dir: 'auto' }),
+  element('dd', [lines.join('\n').replace(/^\n+/, '').trimEnd()], { dir: 'auto' }),
+]);
+
+/**
+ * Renders the text of a memory, with a note's front matter as names and values.
+ * @param {import('./comparison.js').Fields} memory
+ */
+export function memoryText(memory) {
+  const { fields, body } = splitFrontMatter(memory);
+  const text = markdown(body);
+  if (fields.length) text.prepend(element('dl', fields.map(fieldRow), { class: 'facts front-matter' }));
+  return text;
+}

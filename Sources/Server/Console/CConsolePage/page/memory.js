@@ -1,12 +1,12 @@
 // One memory: its text, who wrote it, why it was found, its links, its history and its last changes.
 import { get, memory as readMemory, memoryWithCorrection, optional } from './api.js';
 import { badge, button, empty, facts, fill, h, memoryLink, place, problem } from './dom.js';
-import { deleteMemory, editMemory } from './editor.js';
+import { correctMemory, deleteMemory, editMemory, forgetMemory } from './editor.js';
 import { eraseButton } from './erasure.js';
 import { agent, ago, counted, name, number, outdated, relation, shortID, shown } from './format.js';
 import { memoryHeading, readHistory, removedMemory, versionList } from './history.js';
 import { endLink, makeLink } from './linking.js';
-import { markdown } from './markdown.js';
+import { memoryText } from './markdown.js';
 import { keepButton, tagLink } from './overview.js';
 import { scoreSum } from './score.js';
 
@@ -104,14 +104,18 @@ export async function memoryDetail(id, hit, signal, changed) {
       : empty('No such memory', 'It was erased, its history has ended, or your key may not read it.');
   }
   const mark = outdated({ ...memory, followed_by: hit?.followed_by }, (newer) => memoryLink(newer, shortID(newer)));
+  const { label, path } = shown(memory);
   return h('article.memory', {},
     h('div.heading', {},
       h('a.crumb', { href: place('namespaces', { name: memory.namespace }) }, memory.namespace),
       h('div.actions', {}, memory.expires_at && keepButton(memory, () => changed(memory.id)),
+        !path && !memory.superseded_by && button('Correct', () => correctMemory(memory, changed)),
         button('Edit', () => editMemory(memory, changed)),
-        button('Delete', () => deleteMemory(memory, changed)), eraseButton(memory.id, shown(memory).label, changed))),
+        button('Forget', () => forgetMemory(memory, changed)),
+        button('Delete', () => deleteMemory(memory, changed)), eraseButton(memory.id, label, changed))),
     memoryHeading(memory), byline(memory), mark && h('p.notice.warn.outdated', {}, mark),
-    markdown(memory.content),
+    path && h('p.note.byline', {}, 'To correct this note, edit its file and run ', h('code', {}, 'mneme mine'), ' again.'),
+    memoryText(memory),
     memory.tags.length > 0 && h('p.tags', {}, h('span.unseen', {}, 'Tags: '), memory.tags.map(tagLink)),
     hit && part('Why it was found', scoreSum(hit)),
     part('Links', links(memory, signal, changed)), part('Properties', properties(memory)),
