@@ -7,7 +7,8 @@ function typeRanges(node, source) {
   const isAmbient = node.modifiers?.some((modifier) => modifier.kind === ts.SyntaxKind.DeclareKeyword);
   const isType = ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node);
   const isTypeOnly = node.isTypeOnly || node.importClause?.isTypeOnly || node.kind === ts.SyntaxKind.ReadonlyKeyword;
-  if (isAmbient || isType || isTypeOnly) return [[node.getStart(), node.end]];
+  const isOverload = ts.isMethodDeclaration(node) && !node.body;
+  if (isAmbient || isType || isTypeOnly || isOverload) return [[node.getStart(), node.end]];
   if (ts.isAsExpression(node)) return [[node.expression.end, node.end]];
   const ranges = node.type ? [[node.type.pos - 1, node.type.end]] : [];
   if (node.questionToken && !ts.isConditionalExpression(node)) {

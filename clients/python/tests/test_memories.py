@@ -6,6 +6,8 @@ import pickle
 import random
 import uuid
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
@@ -251,3 +253,50 @@ def test_results_are_short_and_convert_to_json(client: Client, name: str) -> Non
     assert history["versions"][0]["memory"]["created_at"] == memory.created_at.isoformat()
     client.records.put(name, "k", b"\xff")
     assert client.records.get(name, "k").to_dict()["bytes"] == "/w=="
+
+
+@pytest.mark.parametrize("text", [" Ann moved to Lisbon ", "\n Zoë moved.\nTwice. ", "é" * 100])
+def test_a_dated_fact_is_stored_once_and_replaces_nothing(client: Client, name: str, text: str) -> None:
+    day = datetime(2020, 3, 9, tzinfo=timezone.utc)
+    undated = client.get(client.remember(text, namespace=name).id)
+    first = client.remember(text, namespace=name, created_at=day)
+    assert first.created
+    memory = client.get(first.id)
+    assert (memory.content, memory.created_at, memory.expires_at) == (undated.content, day, None)
+    for same in (day, "2020-03-09", "2020-03-09T01:00:00+01:00"):
+        assert client.remember(text, namespace=name, created_at=same) == mnemedb.Remembered(first.id, name, False)
+    client.update(first.id, content="edited")
+    assert client.remember(text, namespace=name, created_at=day).id == first.id
+    assert client.remember(text, namespace=name, created_at="2021-03-09").created
+    assert client.remember(text + "!", namespace=name, created_at=day).created
+    assert client.remember(text, namespace=name, created_at=day, metadata={"a": 1, "b": 2}, tags=["x", "y"]).created
+    assert not client.remember(text, namespace=name, created_at=day, metadata={"b": 2, "a": 1}, tags=["y", "x"]).created
+    assert client.get(first.id).content == "edited"
+    assert client.get(undated.id) == undated
+    assert len(client.list(namespace=name, until="2020-12-31")) == 3
+
+
+def test_a_dated_fact_has_its_author_and_is_known_to_an_import(client: Client, name: str, tmp_path: Path) -> None:
+    fact = {"content": "Ann moved", "created_at": "2020-03-09", "namespace": name, "metadata": {"b": 1, "a": "é"}}
+    stored = client.with_options(agent_id="bot").remember(**fact)
+    assert client.get(stored.id).metadata["agent_id"] == "bot"
+    (tmp_path / "facts.jsonl").write_text(json.dumps(fact))
+    mneme("import", tmp_path / "facts.jsonl", "--endpoints", client.endpoints[0])
+    assert client.count(namespace=name) == 1
+
+
+@pytest.mark.parametrize(
+    "wrong", [{"created_at": ""}, {"created_at": "01/02/2020"}, {"ttl_secs": 5}, {"content": " "}, {"namespace": "a b"}]
+)
+def test_a_wrong_dated_fact_is_refused(client: Client, name: str, wrong: dict[str, Any]) -> None:
+    with pytest.raises(mnemedb.InvalidRequest):
+        client.remember(**{"content": "tea", "namespace": name, "created_at": "2020-03-09"} | wrong)
+
+
+@pytest.mark.parametrize("method", ["list", "count", "recall"])
+def test_the_operator_of_another_store_causes_a_warning(
+    client: Client, name: str, method: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    query = ["tea"] if method == "recall" else []
+    assert not getattr(client, method)(*query, namespace=name, filter={"AND": [{"role": "user"}]})
+    assert "$and" in caplog.text

@@ -7,7 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from agents import SQLiteSession
+from agents import Agent, OpenAIResponsesCompactionSession, Runner, SQLiteSession, function_tool
+from agents.testing import ScriptedModel, assistant_message, function_call
 
 from mnemedb.openai_agents import Session
 
@@ -38,6 +39,28 @@ def test_random_calls_give_the_results_of_the_sqlite_session(client, name):
             sqlite.close()
 
     asyncio.run(compare())
+
+
+def test_a_limit_of_the_settings_leaves_no_result_without_its_call(client, name):
+    @function_tool
+    def weather() -> str:
+        return "sunny"
+
+    async def second_input(session):
+        answers = [function_call("weather", {}, call_id="c1"), assistant_message("Sunny."), assistant_message("Bye.")]
+        model = ScriptedModel([[answer] for answer in answers])
+        wrapper = OpenAIResponsesCompactionSession("s", session, should_trigger_compaction=lambda _: False)
+        for text in ("Weather?", "Thanks"):
+            await Runner.run(Agent(name="a", model=model, tools=[weather]), text, session=wrapper)
+        return [item.get("type") for item in model.calls[-1].input]
+
+    async def run():
+        for limit, expected in ((2, []), (3, ["function_call", "function_call_output"])):
+            session = Session(str(limit), client, session_settings={"limit": limit}, root=name)
+            assert await second_input(session) == [*expected, "message", None]
+            assert (await session.get_items(4))[0]["type"] == "function_call_output"
+
+    asyncio.run(run())
 
 
 def test_concurrent_and_cancelled_calls_append_whole_batches(client, name):

@@ -71,11 +71,12 @@ const SELECTORS: Partial<Record<string, Rule>> = {
 const SETTINGS: Record<string, Rule> = {
   title: prose, content: prose, text: anyText, cursor: text, op: text, idempotencyKey: word,
   executable: text, ca: text, certs: text, cert: some(oneOrMore(text)),
-  tags: oneOrMore(text), metadata: object, since: time, until: time, expiresAt: time,
+  tags: oneOrMore(text), metadata: object, since: time, until: time, expiresAt: time, createdAt: time,
   priority: count, limit: count, offset: count, depth: count, budgetTokens: count, waitSecs: count,
   confidence: number, minScore: number, ttlSecs: number,
   subtree: flag, partial: flag, touch: flag, laterFacts: flag, snippet: flag, patch: flag, ifAbsent: flag, orSkip: flag,
   oldest: flag, renew: flag, withVectors: flag, descending: flag, values: flag, counts: flag, labels: flag,
+  related: flag,
   tier: oneOf("short", "mid", "long"),
   order: oneOf("key", "version"),
   consistency: oneOf("linearizable", "lease", "stale"),

@@ -3,7 +3,7 @@ import type { Fields, Version } from "./types.js";
 /** The base of every error that a node or a connection causes. A wrong argument causes a `TypeError`. */
 export class MnemeError extends Error {
   name = this.constructor.name;
-  /** The results of `rememberMany` or `forgetAll` before the request that failed. Those writes remain. */
+  /** The results of `rememberMany`, `forgetAll` or `erase` before the request that failed. Those writes remain. */
   completed: readonly unknown[] = [];
 }
 

@@ -1,13 +1,15 @@
 import { array, fields, prose, segment, someTags, text, UNKNOWN_VERSION, version, WRITE } from "./arguments.js";
+import { importFact } from "./dated.js";
+import { Eraser } from "./erasure.js";
 import { Conflict, InvalidRequest, MnemeError, NotFound } from "./errors.js";
 import { readMessage } from "./messages.js";
 import type { Reply } from "./responses.js";
 import { newKey } from "./session.js";
 import type { Session } from "./session.js";
 import type {
-  CallOptions, ChatItem, CorrectOptions, Erasure, Fields, History, IfVersion, ListOptions, Memory, MemoryVersion, Page,
-  RecallOptions, Remembered, RememberedList, RememberOptions, ScoredMemory, Selection, Stored, StoreOptions,
-  UpdateOptions, Version, WriteOptions,
+  CallOptions, ChatItem, CorrectOptions, Erasure, FactOptions, Fields, History, IfVersion, ListOptions, Memory,
+  MemoryVersion, NamespaceErasure, NamespaceErasureOptions, Page, RecallOptions, Remembered, RememberedList,
+  RememberOptions, ScoredMemory, Selection, Stored, StoreOptions, UpdateOptions, Version, WriteOptions,
 } from "./types.js";
 import { decode, newPage, stringify } from "./values.js";
 
@@ -111,9 +113,10 @@ export class Memories {
   }
 
   /** Stores a text. It replaces no other, and the same text, tags and metadata again give the same memory. */
-  async remember(content: string, options: RememberOptions = {}): Promise<Remembered> {
-    const request = { ...fields(options, REMEMBER), content: prose(content, "content") };
+  async remember(content: string, options: FactOptions = {}): Promise<Remembered> {
+    const request = { ...fields(options, `${REMEMBER} createdAt`), content: prose(content, "content") };
     warnIfDropped(await this.#otherAuthor(request, options));
+    if ("created_at" in request) return importFact(this.#session, writable(request), options);
     return this.#remember(writable(request), options);
   }
 
@@ -269,8 +272,23 @@ export class Memories {
   }
 
   /** Removes a memory and its history from the files of every node. This cannot be undone. */
-  async erase(id: string, options: WriteOptions = {}): Promise<Erasure> {
-    return decode((await this.#act(id, "erase", fields(options, WRITE), options)).body);
+  erase(id: string, options?: WriteOptions): Promise<Erasure>;
+  /**
+   * Removes the memories, approval requests and records of a namespace and all below it from the files of every node.
+   * This cannot be undone. The result and a warning name what was left. After an error, repeat the call.
+   */
+  erase(subtree: { namespace: string; id?: never }, options?: NamespaceErasureOptions): Promise<NamespaceErasure>;
+  async erase(
+    target: string | { namespace: string }, options: NamespaceErasureOptions = {},
+  ): Promise<Erasure | NamespaceErasure> {
+    if (typeof target !== "object") {
+      return decode((await this.#act(target, "erase", fields(options, WRITE), options)).body);
+    }
+    // A memory has a namespace too.
+    if (Object.keys(target ?? {}).join() !== "namespace") throw new TypeError("give an id, or only { namespace }");
+    const { wait_secs: waitSecs = 2 } = fields(options, `waitSecs ${WRITE}`);
+    const eraser = new Eraser(this.#session, text(target.namespace, "namespace").trim(), options);
+    return eraser.run(waitSecs).catch(reporting(eraser.ids, "erased memories and requests"));
   }
 
   /** Returns the versions of a live, archived or deleted memory. */

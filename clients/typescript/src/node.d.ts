@@ -21,6 +21,7 @@ declare module "node:child_process" {
 }
 declare module "node:crypto" {
   function createHash(name: string): { update(text: string): { digest(encoding: "hex"): string } };
+  function randomUUID(): string;
   function randomBytes(count: number): { toString(encoding: "hex"): string };
 }
 declare module "node:fs" {

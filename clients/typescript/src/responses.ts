@@ -8,6 +8,7 @@ export interface Reply {
   body: Fields;
   position?: string;
   version?: string;
+  shard?: string;
   stream?: { read: HttpResponse["read"]; close(): void };
 }
 
@@ -56,7 +57,7 @@ export function interpret(response: HttpResponse, content: string, remainingMs: 
     throw new errors.ApprovalPending(`the write waits for approval; ${advice}`, status, body);
   }
   if (status < 300 && body.warning) process.emitWarning(body.warning, "MnemeWarning");
-  if (status < 300) return { body, version, position: header("x-mneme-position") };
+  if (status < 300) return { body, version, position: header("x-mneme-position"), shard: header("x-mneme-shard") };
   const reason = body.error ?? `the node responded with status ${status}`;
   if (status === 503 && !body.committed) return { reason, mayHaveWritten: body.outcome === "unknown" };
   const retryAfterMs = 1000 * Number(header("retry-after"));

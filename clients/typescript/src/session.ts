@@ -68,6 +68,8 @@ export interface Call extends WriteOptions {
   target: string;
   body?: string;
   headers?: Record<string, string>;
+  /** The shard of a fleet that the request is for. */
+  shard?: string;
   /** Distinguishes the writes of one method call, whose keys derive from `idempotencyKey`. */
   part?: string;
   /** How long the node may take on purpose, in addition to the timeout. */
@@ -122,14 +124,16 @@ export class Session {
   }
 
   /** Sends a write with all its leases. The fields `if_version` and `if_absent` become headers. */
-  async write(method: string, target: string, fields: Fields, options: WriteOptions, part?: string): Promise<Reply> {
+  async write(
+    method: string, target: string, fields: Fields, options: WriteOptions & Pick<Call, "shard">, part?: string,
+  ): Promise<Reply> {
     const { if_version: version, if_absent: ifAbsent, ...content } = fields;
     const headers: Record<string, string> = {};
     if (version !== undefined) headers["If-Match"] = `"${version}"`;
     if (ifAbsent) headers["If-None-Match"] = "*";
     const { signal, idempotencyKey = newKey() } = options;
     const body = method === "DELETE" ? undefined : stringify(content);
-    const call = { method, target, body, headers, signal, idempotencyKey, part };
+    const call = { method, target, body, headers, signal, idempotencyKey, part, shard: options.shard };
     for (;;) {
       const leases = this.#leases();
       call.headers["If-Lease"] = leases;
@@ -271,7 +275,7 @@ export class Session {
     }
   }
 
-  #headers({ headers, body, idempotencyKey: key, part }: Call): Record<string, string> {
+  #headers({ headers, body, idempotencyKey: key, part, shard }: Call): Record<string, string> {
     const all = {
       ...headers,
       "Authorization": this.cluster.credentials?.authorization,
@@ -279,6 +283,7 @@ export class Session {
       "Idempotency-Key": part ? createHash("sha256").update(`${key} ${part}`).digest("hex") : key,
       "X-Agent-Id": this.#agentId,
       "X-Consistency": key ? undefined : this.#consistency,
+      "X-Mneme-Shard": shard,
     };
     return Object.fromEntries(Object.entries(all).flatMap(([name, value]) => (value ? [[name, value]] : [])));
   }

@@ -77,6 +77,11 @@ export interface RememberOptions extends WriteOptions, Annotations {
   related?: boolean;
 }
 
+export interface FactOptions extends RememberOptions {
+  /** The date of a fact of the past. Only the same date gives the same memory. It excludes `ttlSecs`. */
+  createdAt?: Date | string;
+}
+
 export interface Standing {
   tier?: Tier;
   priority?: number;
@@ -218,6 +223,30 @@ export interface Erasure {
   derived?: string[];
   /** The number of erased records. */
   records?: number;
+  warning?: string;
+}
+
+export interface NamespaceErasureOptions extends WriteOptions {
+  /** How long to wait for the nodes to rewrite their files. Default: 2. */
+  waitSecs?: number;
+}
+
+export interface NamespaceErasure {
+  /** The erased memories and approval requests, including those that were erased before. */
+  ids: string[];
+  /** The number of live records that were erased. */
+  records: number;
+  /** Whether every node has removed the data from its files. Otherwise they continue by themselves. */
+  complete: boolean;
+  /** Not erased: the memories that are now in another namespace. */
+  moved: string[];
+  /** Not erased: the corrections, copies and summaries in other namespaces. */
+  derived: string[];
+  /** Not erased: other spellings of the namespace. */
+  similarNamespaces: string[];
+  /** Not erased: the prefixes of records that may be about the same person. */
+  similarSpaces: string[][];
+  /** Set if something was left, or if there was nothing to erase. */
   warning?: string;
 }
 

@@ -50,10 +50,12 @@ export async function freePort() {
 /** Runs `mneme serve` until the test ends. After `kill`, `start` restarts it with the same data and port. */
 export async function serve(test, ...flags) {
   const port = await freePort();
-  const words = ["serve", "--data-dir", newDirectory(), "--port", port, "--exit-with-parent", ...flags];
+  const directory = newDirectory();
+  const words = ["serve", "--data-dir", directory, "--port", port, "--exit-with-parent", ...flags];
   let child, exited;
   const node = {
     address: `127.0.0.1:${port}`,
+    directory,
     async start() {
       let log = "";
       child = spawn(MNEME, words, { stdio: ["ignore", "ignore", "pipe"] });

@@ -4,6 +4,7 @@
 """
 
 from ._client import AsyncClient, Client, Target, client_for, connect, connect_async, open, open_async, temporary
+from ._erasure import NamespaceErasure
 from ._errors import (
     ApprovalPending,
     Conflict,
@@ -47,8 +48,8 @@ __version__ = "0.6.0"
 __all__ = [
     "Append", "ApprovalPending", "AsyncClient", "AsyncRecords", "AsyncWatch", "Change", "Check", "Client", "Conflict",
     "Delete", "DeletePrefix", "Erasure", "Error", "Find", "Get", "History", "InvalidRequest", "Lease", "LeaseLost",
-    "LeaseStatus", "LeaseTaken", "Memory", "NotFound", "OutcomeUnknown", "Page", "PermissionDenied", "Pop",
-    "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered", "RememberedList", "Space",
-    "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable", "Version", "Watch", "client_for", "connect",
-    "connect_async", "open", "open_async", "stop", "temporary",
+    "LeaseStatus", "LeaseTaken", "Memory", "NamespaceErasure", "NotFound", "OutcomeUnknown", "Page", "PermissionDenied",
+    "Pop", "PositionGone", "Put", "RateLimited", "Record", "Records", "Refused", "Remembered", "RememberedList",
+    "Space", "StartFailed", "Step", "StepResult", "Stored", "Target", "Unavailable", "Version", "Watch", "client_for",
+    "connect", "connect_async", "open", "open_async", "stop", "temporary",
 ]  # fmt: skip

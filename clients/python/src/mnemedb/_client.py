@@ -172,6 +172,7 @@ class Client(Blocking[AsyncClient]):
     forget_all = blocking(AsyncClient.forget_all)
     count = blocking(AsyncClient.count)
     erase = blocking(AsyncClient.erase)
+    erase_namespace = blocking(AsyncClient.erase_namespace)
     delete = blocking(AsyncClient.delete)
     history = blocking(AsyncClient.history)
     revert = blocking(AsyncClient.revert)

@@ -9,7 +9,7 @@ class Error(Exception):
     """The base of every error that a node or a connection causes."""
 
     completed: Sequence[Any] = ()
-    """The results of `remember_many` or `forget_all` before the request that failed. Those writes remain."""
+    """The results of `remember_many`, `forget_all` or `erase_namespace` before the failure. Those writes remain."""
 
 
 class StartFailed(Error):

@@ -11,6 +11,8 @@ from datetime import date, datetime
 from typing import Any, Literal
 
 from ._arguments import OMITTED, checked
+from ._dated import import_fact
+from ._erasure import NamespaceErasure, erase_subtree
 from ._errors import Conflict, Error, InvalidRequest, NotFound, OutcomeUnknown, reporting
 from ._messages import read_message
 from ._session import Reply, Session, several_writes
@@ -248,12 +250,14 @@ class Memories:
         tags: Tags | None = None,
         ttl_secs: int | None = None,
         related: bool = True,
+        created_at: Time | None = None,
         idempotency_key: str | None = None,
     ) -> Remembered:
         """Stores a text, and replaces no other. The same text, metadata and tags again give the same memory.
 
         The latest call sets the lifetime: `ttl_secs` from now, or else no expiry. `remember_many` takes a list.
         `related=False` skips the search for similar memories, so that the call does not wait for the model.
+        `created_at` dates a fact of the past. Only the same date gives the same memory, and `related` is then empty.
         """
         author = await self._other_author(metadata)
         own = {name: value for name, value in (metadata or {}).items() if name != "agent_id"}
@@ -261,6 +265,9 @@ class Memories:
             content=content, namespace=namespace, metadata=own or None, tags=text_list(tags) or None,
             ttl_secs=whole(ttl_secs), related=None if related else False,
         )  # fmt: skip
+        if created_at is not None:
+            _warn_if_dropped(author, {})
+            return Remembered(*await import_fact(self._session, body, created_at))
         fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
         _warn_if_dropped(author, fields)
         similar = _Related()
@@ -573,6 +580,15 @@ class Memories:
         """Removes a live, archived or deleted memory and its history from the files of all nodes, for good."""
         path = f"/api/v2/memories/{await self._id(id, may_be_removed=True)}/erase"
         return parse_erasure((await self._session.write("POST", path, {}, idempotency_key)).body)
+
+    @checked
+    async def erase_namespace(self, namespace: str, *, wait_secs: float = 2) -> NamespaceErasure:
+        """Removes the memories, approval requests and records of a namespace and all below it from all files, for good.
+
+        It then waits up to `wait_secs` for the nodes. The result and a warning name what was left. It is not atomic, so
+        repeat it after an error.
+        """
+        return await erase_subtree(self._session, namespace.strip(), wait_secs)
 
     @checked
     async def delete(self, id: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:

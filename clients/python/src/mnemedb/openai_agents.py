@@ -34,6 +34,21 @@ def _item(record: Record) -> TResponseInputItem:
     return cast(TResponseInputItem, json.loads(record.value) if isinstance(record.value, bytes) else record.value)
 
 
+def _without_orphans(items: list[TResponseInputItem]) -> list[TResponseInputItem]:
+    """Omits the results of tool calls that are not among the items, because a model refuses those."""
+    calls: set[str] = set()
+    kept: list[TResponseInputItem] = []
+    for item in items:
+        call_id = item.get("call_id")
+        if isinstance(call_id, str):
+            if not str(item.get("type")).endswith("_output"):
+                calls.add(call_id)
+            elif call_id not in calls:
+                continue
+        kept.append(item)
+    return kept
+
+
 class Session(SessionABC):
     """The items of one conversation, as the records of the space `(*root, session_id)`.
 
@@ -67,13 +82,19 @@ class Session(SessionABC):
         return (*self._root, label(self.session_id))
 
     async def get_items(self, limit: int | None = None) -> list[TResponseInputItem]:
-        """Returns the last `limit` items, oldest first."""
+        """Returns the last `limit` items, oldest first.
+
+        The limit of the settings also omits the tool results whose calls it has cut off.
+        """
+        is_default = limit is None
         limit = resolve_session_limit(limit, self.session_settings)
         if limit is not None and limit <= 0:
             return []
         await self._lifetime.use(self._client.aio, self._space)
         records = await self._records.find(self._space, key_from=FIRST_KEY, descending=True, limit=limit)
-        return [_item(record) for record in reversed(records)]
+        items = [_item(record) for record in reversed(records)]
+        # Behind a wrapper, the SDK does not know this limit, and would pass such results to the model.
+        return _without_orphans(items) if is_default and len(items) == limit else items
 
     async def add_items(self, items: list[TResponseInputItem]) -> None:
         """Appends all items or none. Those of concurrent calls do not mix."""
