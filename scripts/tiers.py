@@ -50,6 +50,7 @@ SCRIPTS = {
     "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (
         "release", "scripts/python-environment && .build/python/bin/pytest --quiet " + " ".join(ADAPTER_FILES)),
+    "import-recipes": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Manual/other_stores.py'),
     "other-stores": (
         "release",
         "python3 -m venv .build/other-stores && "

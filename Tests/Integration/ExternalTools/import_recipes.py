@@ -9,12 +9,14 @@ import sys
 import tempfile
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 GUIDE = Path("docs/guide/importing.md").read_text().partition("## Coming from another store")[2]
-USERS = ["ann", "ann/b"]
+USERS = ["ann@example.com", "ann/b"]
+NAMESPACES = ["users/ann@example.com", "users/ann%2Fb"]
 
 
-def fill_mem0() -> object:
+def fill_mem0() -> Any:
     import mem0
     from mem0.embeddings.mock import MockEmbeddings
 
@@ -26,11 +28,11 @@ def fill_mem0() -> object:
     for user in USERS:
         for number in range(25):
             memory.add(f"Fact {number}", user_id=user, agent_id="chef", metadata={"store": "mem0"}, infer=False)
-    memory.add("On leave", user_id="ann", expiration_date="2099-01-05", infer=False)
+    memory.add("On leave", user_id=USERS[0], expiration_date="2099-01-05", infer=False)
     return memory
 
 
-def fill_chroma() -> object:
+def fill_chroma() -> Any:
     import chromadb
 
     collection = chromadb.EphemeralClient(chromadb.Settings(anonymized_telemetry=False)).create_collection("facts")
@@ -40,28 +42,40 @@ def fill_chroma() -> object:
     return collection
 
 
-def check() -> None:
-    scope = {"json": json, "users": USERS, "memory": fill_mem0(), "collection": fill_chroma()}
-    Path("memory.jsonl").write_text(
-        '{"type":"entity","name":"Shop","entityType":"service","observations":["Runs on port 80"]}\n'
-        '{"type":"relation","from":"Shop","to":"Valkey","relationType":"uses"}')
-    Path("memories.csv").write_text('\ufeffcontent,date,tags\r\n"Tea, ""green""",9 Mar 2024,"a, b"\r\nUndated,,\r\n')
-    for language, code in 2 * re.findall(r"```(\w+)\n(.*?)```", GUIDE, re.DOTALL):
+def follow_guide(scope: dict[str, Any]) -> None:
+    for language, code in re.findall(r"```(\w+)\n(.*?)```", GUIDE, re.DOTALL):
         if language == "python":
             exec(code, scope)
         else:
             subprocess.check_call(["bash", "-eo", "pipefail", "-c", code])
+
+
+def check() -> None:
+    memory = fill_mem0()
+    collection = fill_chroma()
+    scope = {"users": USERS, "memory": memory, "collection": collection}
+    Path("memory.jsonl").write_text(
+        '{"type":"entity","name":"Shop","entityType":"service","observations":["Runs on port 80"]}\n'
+        '{"type":"relation","from":"Shop","to":"Valkey","relationType":"uses"}')
+    Path("memories.csv").write_text('\ufeffcontent,date,tags\r\n"Tea, ""green""",9 Mar 2024,"a, b"\r\nUndated,,\r\n')
+    tea = memory.add("Likes tea", user_id=USERS[0], infer=False)["results"][0]["id"]
+    follow_guide(scope)
+    memory.update(tea, "Likes coffee")
+    collection.update("2", [[1.0]], documents="Changed document")
+    follow_guide(scope)
     rows = json.loads(subprocess.check_output(["mneme", "export"]))["memories"]
-    assert len(rows) == 1 + 51 + 300 + 3 + 2, len(rows)
+    assert len(rows) == 1 + 52 + 300 + 3 + 2, len(rows)
     stored = {(row["namespace"], row["content"]): row for row in rows}
-    for page, namespace in zip(json.loads(Path("mem0.json").read_text()), ["users/ann", "users/ann%2Fb"]):
-        for original in page["results"]:
+    for user, namespace in zip(USERS, NAMESPACES):
+        for original in memory.get_all(filters={"user_id": user}, top_k=100)["results"]:
             row = stored[namespace, original["memory"]]
             assert datetime.fromisoformat(row["created_at"]) == datetime.fromisoformat(original["created_at"]), row
             assert row["metadata"].get("agent") == original.get("agent_id"), row
-    assert stored["users/ann", "On leave"]["expires_at"].startswith("2099-01-05")
-    assert stored["users/ann", "Document 298"]["created_at"].startswith("2024-03-09")
-    assert stored["users/ann%2Fb", "Document 1"]["metadata"]["store"] == "chroma"
+    assert stored[NAMESPACES[0], "On leave"]["expires_at"].startswith("2099-01-05")
+    assert stored[NAMESPACES[0], "Document 298"]["created_at"].startswith("2024-03-09")
+    assert stored[NAMESPACES[1], "Document 1"]["metadata"]["store"] == "chroma"
+    assert (NAMESPACES[0], "Likes coffee") in stored
+    assert (NAMESPACES[0], "Changed document") in stored
     assert ("unassigned", "Document 299") in stored
     assert ("global", "Shop: Runs on port 80") in stored
     assert ("global", "Shop uses Valkey") in stored
