@@ -1,4 +1,3 @@
-import CSQLite
 import ClusterTools
 import Foundation
 import JSON
@@ -9,7 +8,7 @@ import Posix
 /// Only the columns of v0.6.3 are read, which later releases still have. Files with an earlier schema are rejected.
 final class DatabaseImportSource: ImportSource {
     static let schemaVersionMin: Int64 = 16
-    private let handle: OpaquePointer
+    private let file: SQLiteFile
     private let copy: String?
     private(set) var counts: [(table: ImportTable, rows: Int)] = []
     private(set) var leftOut: [String] = []
@@ -52,15 +51,15 @@ final class DatabaseImportSource: ImportSource {
         let isWALMissing =
             header.count > 18 && header[18] == 2 && !FileManager.default.fileExists(atPath: path + "-wal")
         do throws(ToolError) {
-            handle = try Self.opened(Location(path, query: isWALMissing ? "?immutable=1" : ""), path)
+            file = try SQLiteFile(importing: Location(path, query: isWALMissing ? "?immutable=1" : ""), named: path)
             copy = nil
         } catch {
             // Retry without writing next to the file. Only the error of this second attempt is reported.
             let location = try Location.readOnly(path)
             copy = location.copy
-            handle = try Self.opened(location, path)
+            file = try SQLiteFile(importing: location, named: path)
         }
-        let version = try number("SELECT max(version) FROM schema_version", of: path)
+        let version = try number("SELECT max(version) FROM schema_version")
         guard version >= Self.schemaVersionMin else {
             throw ToolError(
                 """
@@ -80,48 +79,32 @@ final class DatabaseImportSource: ImportSource {
                 """
             )
         }
-        try inspectTables(path)
+        try inspectTables()
     }
 
-    private func inspectTables(_ path: String) throws(ToolError) {
-        let isSnapshot = try number("SELECT count(*) FROM sqlite_master WHERE name = 'mneme_rows'", of: path) > 0
+    private func inspectTables() throws(ToolError) {
+        let isSnapshot = try number("SELECT count(*) FROM sqlite_master WHERE name = 'mneme_rows'") > 0
         for table in ImportTable.allCases {
             guard let (name, known) = Self.tables[table] else {
                 let sql = "SELECT count(*) FROM mneme_rows WHERE list = '\(table.rawValue)'"
-                if isSnapshot { counts.append((table, Int(try number(sql, of: path)))) }
+                if isSnapshot { counts.append((table, Int(try number(sql)))) }
                 continue
             }
-            counts.append((table, Int(try number("SELECT count(*) FROM \(name)", of: path))))
+            counts.append((table, Int(try number("SELECT count(*) FROM \(name)"))))
             var found: [String] = []
             for column in known {
                 let sql = "SELECT count(*) FROM pragma_table_info('\(name)') WHERE name = '\(column)'"
-                if try number(sql, of: path) > 0 { found.append(column) }
+                if try number(sql) > 0 { found.append(column) }
             }
             columns[table] = found
         }
         for (name, label) in [("pending_actions", "pending actions"), ("subscriptions", "subscriptions")] {
-            let count = try number("SELECT count(*) FROM \(name)", of: path)
+            let count = try number("SELECT count(*) FROM \(name)")
             if count > 0 { leftOut.append("\(count) \(label)") }
         }
     }
 
-    /// Opens the file and runs a test query, because `sqlite3_open_v2` alone does not read it.
-    private static func opened(_ location: Location, _ path: String) throws(ToolError) -> OpaquePointer {
-        var opened: OpaquePointer?
-        let flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI
-        var code = sqlite3_open_v2(location.address, &opened, flags, nil)
-        guard let opened else { throw ToolError("cannot open \(path): out of memory") }
-        if code == SQLITE_OK { code = sqlite3_exec(opened, "SELECT count(*) FROM sqlite_master", nil, nil, nil) }
-        guard code == SQLITE_OK else {
-            let reason = String(cString: sqlite3_errmsg(opened))
-            sqlite3_close_v2(opened)
-            throw ToolError("cannot open \(path): \(reason)")
-        }
-        return opened
-    }
-
     deinit {
-        sqlite3_close_v2(handle)
         // Ignore a failure, since a leftover copy is in the temporary directory.
         if let copy { try? FileManager.default.removeItem(atPath: copy) }
     }
@@ -134,27 +117,17 @@ final class DatabaseImportSource: ImportSource {
             SELECT rowid, \(columns?.joined(separator: ", ") ?? "json") FROM \(name)
             WHERE rowid > ?1 \(columns == nil ? "AND list = '\(table.rawValue)'" : "") ORDER BY rowid LIMIT ?2
             """
-        let statement = try prepared(sql)
-        defer { sqlite3_finalize(statement) }
-        sqlite3_bind_int64(statement, 1, lastRowID[table] ?? -1)
-        sqlite3_bind_int64(statement, 2, Int64(limit))
-        var rows: [JSONValue] = []
-        while true {
-            switch sqlite3_step(statement) {
-            case SQLITE_ROW:
-                lastRowID[table] = sqlite3_column_int64(statement, 0)
-                rows.append(
-                    columns.map { Self.row(statement, $0) } ?? Self.parsed(Self.value(statement, 1), fallback: [:]))
-            case SQLITE_DONE: return rows
-            default: throw ToolError("cannot read \(name): \(String(cString: sqlite3_errmsg(handle)))")
-            }
+        let values: [SQLiteFile.Value] = [.integer(lastRowID[table] ?? -1), .integer(Int64(limit))]
+        return try rows(sql, values, doing: "read \(name)") { row -> JSONValue in
+            lastRowID[table] = row.integer(0) ?? 0
+            return columns.map { Self.object(row, $0) } ?? Self.parsed(row.json(1), fallback: [:])
         }
     }
 
-    private static func row(_ statement: OpaquePointer, _ columns: [String]) -> JSONValue {
+    private static func object(_ row: SQLiteFile.Row, _ columns: [String]) -> JSONValue {
         var object = JSONObject()
         for (index, column) in columns.enumerated() {
-            let value = value(statement, Int32(index + 1))
+            let value = row.json(Int32(index + 1))
             switch column {
             case "tags": object[column] = parsed(value, fallback: .array([]))
             case "metadata": object[column] = parsed(value, fallback: .object(JSONObject()))
@@ -177,32 +150,22 @@ final class DatabaseImportSource: ImportSource {
         }
     }
 
-    private static func value(_ statement: OpaquePointer, _ column: Int32) -> JSONValue {
-        switch sqlite3_column_type(statement, column) {
-        case SQLITE_INTEGER: return .integer(sqlite3_column_int64(statement, column))
-        case SQLITE_FLOAT: return .double(sqlite3_column_double(statement, column))
-        case SQLITE_TEXT:
-            guard let bytes = sqlite3_column_text(statement, column) else { return .null }
-            let count = Int(sqlite3_column_bytes(statement, column))
-            return .string(String(decoding: UnsafeBufferPointer(start: bytes, count: count), as: UTF8.self))
-        default: return .null
+    /// Runs a query. If it cannot be prepared, the file lacks a table or a column of v0.6.3.
+    private func rows<Result>(
+        _ sql: String, _ values: [SQLiteFile.Value], doing action: String, _ read: (SQLiteFile.Row) -> Result
+    ) throws(ToolError) -> [Result] {
+        var problem = "not a v0.6.3 database"
+        do throws(ToolError) {
+            _ = try file.prepared(sql)
+            problem = "cannot \(action)"
+            return try file.rows(sql, values, read)
+        } catch {
+            throw ToolError("\(problem): \(file.lastMessage)")
         }
     }
 
-    private func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
-        var statement: OpaquePointer?
-        guard sqlite3_prepare_v2(handle, sql, -1, &statement, nil) == SQLITE_OK, let statement else {
-            throw ToolError("not a v0.6.3 database: \(String(cString: sqlite3_errmsg(handle)))")
-        }
-        return statement
-    }
-
-    private func number(_ sql: String, of path: String) throws(ToolError) -> Int64 {
-        let statement = try prepared(sql)
-        defer { sqlite3_finalize(statement) }
-        guard sqlite3_step(statement) == SQLITE_ROW else {
-            throw ToolError("cannot run \(sql) on \(path): \(String(cString: sqlite3_errmsg(handle)))")
-        }
-        return sqlite3_column_int64(statement, 0)
+    private func number(_ sql: String) throws(ToolError) -> Int64 {
+        let numbers: [Int64] = try rows(sql, [], doing: "run \(sql) on \(file.path)") { $0.integer(0) ?? 0 }
+        return numbers.first ?? 0
     }
 }

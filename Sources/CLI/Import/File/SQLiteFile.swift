@@ -1,5 +1,6 @@
 import CSQLite
 import ClusterTools
+import JSON
 import Posix
 
 /// A minimal connection to a SQLite file, with its prepared statements.
@@ -35,11 +36,12 @@ package final class SQLiteFile {
     private let handle: OpaquePointer
     private var statements: [String: OpaquePointer] = [:]
 
-    init(_ path: String, _ mode: Mode) throws(ToolError) {
-        self.path = path
+    /// - Parameter name: The path that errors show, if `path` is a URI or a copy.
+    init(_ path: String, _ mode: Mode, named name: String? = nil) throws(ToolError) {
+        self.path = name ?? path
         var opened: OpaquePointer?
         let code = sqlite3_open_v2(path, &opened, mode.flags | SQLITE_OPEN_NOMUTEX, nil)
-        guard let opened else { throw ToolError("cannot open \(path): out of memory") }
+        guard let opened else { throw ToolError("cannot open \(name ?? path): out of memory") }
         handle = opened
         guard code == SQLITE_OK else {
             // `deinit` closes the handle. It still runs, because all properties are initialized.
@@ -52,6 +54,14 @@ package final class SQLiteFile {
     package convenience init(inspecting path: String) throws(ToolError) {
         let query = DatabaseImportSource.walBytes(path) > 0 ? "?readonly_shm=1" : "?immutable=1"
         try self.init(DatabaseImportSource.Location(path, query: query).address, .inspect)
+    }
+
+    /// Opens a database to import, and never waits for a lock. It runs a test query, because opening reads nothing.
+    convenience init(importing location: DatabaseImportSource.Location, named name: String) throws(ToolError) {
+        try self.init(location.address, .inspect, named: name)
+        sqlite3_busy_timeout(handle, 0)
+        let code = sqlite3_exec(handle, "SELECT count(*) FROM sqlite_master", nil, nil, nil)
+        guard code == SQLITE_OK else { throw failure("open") }
     }
 
     deinit {
@@ -121,6 +131,15 @@ package final class SQLiteFile {
             let count = Int(sqlite3_column_bytes(statement, column))
             return String(decoding: UnsafeBufferPointer(start: bytes, count: count), as: UTF8.self)
         }
+        /// Returns a number or a text as it is stored, and null for a blob.
+        func json(_ column: Int32) -> JSONValue {
+            switch sqlite3_column_type(statement, column) {
+            case SQLITE_INTEGER: return .integer(sqlite3_column_int64(statement, column))
+            case SQLITE_FLOAT: return .double(sqlite3_column_double(statement, column))
+            case SQLITE_TEXT: return text(column).map { JSONValue.string($0) } ?? JSONValue.null
+            default: return .null
+            }
+        }
     }
 
     private static func bind(_ value: Value, to statement: OpaquePointer, _ index: Int32) {
@@ -133,7 +152,7 @@ package final class SQLiteFile {
         }
     }
 
-    private func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
+    func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
         if let known = statements[sql] { return known }
         var statement: OpaquePointer?
         guard sqlite3_prepare_v2(handle, sql, -1, &statement, nil) == SQLITE_OK, let statement else {
@@ -143,7 +162,8 @@ package final class SQLiteFile {
         return statement
     }
 
-    private func failure(_ verb: String) -> ToolError {
-        ToolError("cannot \(verb) \(path): \(String(cString: sqlite3_errmsg(handle)))")
-    }
+    /// SQLite's description of the last failure.
+    var lastMessage: String { String(cString: sqlite3_errmsg(handle)) }
+
+    private func failure(_ verb: String) -> ToolError { ToolError("cannot \(verb) \(path): \(lastMessage)") }
 }
