@@ -14,12 +14,11 @@ import struct RaftCore.SplitMix64
     private static func scoringAll(
         _ reader: StoreReader, _ match: String, bonus: String, limit: Int
     ) throws(StoreError) -> [Int64] {
-        let statement = try reader.database.statement(
-            """
+        let sql = """
             SELECT memories.row FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid
             WHERE memories_fts MATCH ?1 ORDER BY -(memories_fts.rank) + \(bonus) DESC, memories.id LIMIT \(limit)
-            """)
-        return try reader.rows(statement, [.text(match), .double(try reader.julianDay(time(0)))])
+            """
+        return try reader.rows(sql, [.text(match), .double(try reader.julianDay(time(0)))])
     }
 
     private static let searchBonus = "\(StoreReader.weights) + \(StoreReader.recency)"

@@ -65,6 +65,20 @@ package struct QueryParts {
     }
 }
 
+extension Database {
+    /// Reads all rows of a query whose arguments come from `QueryParts`.
+    package func rows<Row>(
+        _ sql: String, with arguments: [QueryParts.Argument], _ read: (Statement) throws(StoreError) -> Row
+    ) throws(StoreError) -> [Row] {
+        let statement = try statement(sql)
+        defer { statement.reset() }
+        try statement.bind(arguments)
+        var found: [Row] = []
+        while try statement.step() { found.append(try read(statement)) }
+        return found
+    }
+}
+
 extension Statement {
     /// Binds arguments from `position` on.
     package func bind(_ arguments: [QueryParts.Argument], from position: Int32 = 1) throws(StoreError) {

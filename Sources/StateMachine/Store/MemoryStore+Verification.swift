@@ -84,16 +84,12 @@ extension MemoryStore {
     /// Returns the names of all tables except those of the full-text index, which is derived data whose layout depends
     /// on batch boundaries.
     private func tables(of database: Database) throws(StoreError) -> [String] {
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'memories_fts%'
             AND name NOT LIKE 'memories_next%' AND name NOT LIKE 'memories_former%'
             AND name NOT LIKE 'sqlite_%' ORDER BY name
-            """)
-        defer { statement.reset() }
-        var names: [String] = []
-        while try statement.step() { names.append(statement.text(0)) }
-        return names
+            """
+        return try database.rows(sql, []) { $0.text(0) }
     }
 }
 

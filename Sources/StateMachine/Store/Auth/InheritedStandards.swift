@@ -34,10 +34,8 @@ extension StoreReader {
         if change.kind == .standardSet || change.kind == .standardCleared {
             affected = [change.id]
         } else if change.kind == .stored {
-            let statement = try database.statement("SELECT namespace FROM standards WHERE standard_id = ?1")
-            defer { statement.reset() }
-            try statement.bind(1, change.id)
-            while try statement.step() { affected.append(statement.text(0)) }
+            let sql = "SELECT namespace FROM standards WHERE standard_id = ?1"
+            affected = try database.rows(sql, [.text(change.id)]) { $0.text(0) }
         }
         return try withVisibleStandard(affected)
     }

@@ -9,11 +9,7 @@ extension StoreReader {
     /// Returns all signers, including revoked ones, ordered by name.
     public func signers() throws(StoreError) -> [Signer] {
         guard database.has(.accessKeys) else { return [] }
-        let statement = try database.statement("SELECT name, public_key, revoked FROM signers ORDER BY name")
-        defer { statement.reset() }
-        var found: [Signer] = []
-        while try statement.step() { found.append(Signer(statement)) }
-        return found
+        return try database.rows("SELECT name, public_key, revoked FROM signers ORDER BY name", []) { Signer($0) }
     }
 
     func withSignatures(_ links: [Link]) throws(StoreError) -> [Link] {
@@ -22,16 +18,14 @@ extension StoreReader {
         else {
             return links
         }
-        let statement = try database.statement(
-            "SELECT signer, signature FROM link_signatures WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
+        let sql = """
+            SELECT signer, signature FROM link_signatures WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3
+            """
         var signed = links
         for (position, link) in links.enumerated() {
-            defer { statement.reset() }
-            try statement.bind(
-                LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation).values)
-            if try statement.step() {
-                signed[position].signature = MemorySignature(signer: statement.text(0), bytes: statement.blob(1))
-            }
+            let key = LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation)
+            let found = try database.row(sql, key.values) { MemorySignature(signer: $0.text(0), bytes: $0.blob(1)) }
+            if let found { signed[position].signature = found }
         }
         return signed
     }

@@ -45,54 +45,33 @@ extension StoreReader {
     /// name. For the shared empty name, only the sender's own clock is returned.
     public func clock(receiver: String, sender: String) throws(StoreError) -> [PushReport.ClockEntry] {
         guard database.has(.changeStream) else { return [] }
-        let statement = try database.statement(
-            "SELECT sender, seen FROM clocks WHERE receiver = ?1 AND (?1 <> '' OR sender = ?2) ORDER BY sender")
-        defer { statement.reset() }
-        try statement.bind(1, receiver)
-        try statement.bind(2, sender)
-        var found: [PushReport.ClockEntry] = []
-        while try statement.step() { found.append(.init(sender: statement.text(0), seen: statement.text(1))) }
-        return found
+        let sql = "SELECT sender, seen FROM clocks WHERE receiver = ?1 AND (?1 <> '' OR sender = ?2) ORDER BY sender"
+        return try database.rows(sql, [.text(receiver), .text(sender)]) {
+            PushReport.ClockEntry(sender: $0.text(0), seen: $0.text(1))
+        }
     }
 
     /// Returns the stored progress of all peers, ordered by address.
     public func peers() throws(StoreError) -> [Peer] {
         guard database.has(.changeStream) else { return [] }
-        let statement = try database.statement("SELECT \(Peer.columns) FROM peers ORDER BY address")
-        defer { statement.reset() }
-        var found: [Peer] = []
-        while try statement.step() { found.append(Peer(statement)) }
-        return found
+        return try database.rows("SELECT \(Peer.columns) FROM peers ORDER BY address", []) { Peer($0) }
     }
 
     /// Returns the dead letters of a peer or subscription, newest first.
     public func deadLetters(of address: String, limit: Int) throws(StoreError) -> [DeadLetter] {
         guard database.has(.changeStream) else { return [] }
-        let statement = try database.statement(
-            "SELECT change, kind, id, reason FROM parked WHERE address = ?1 ORDER BY change DESC LIMIT ?2")
-        defer { statement.reset() }
-        try statement.bind(1, address)
-        try statement.bind(2, StoreReader.limit(limit))
-        var found: [DeadLetter] = []
-        while try statement.step() {
-            found.append(
-                DeadLetter(
-                    change: statement.int64(0), kind: statement.text(1), id: statement.text(2),
-                    reason: statement.text(3)))
+        let sql = "SELECT change, kind, id, reason FROM parked WHERE address = ?1 ORDER BY change DESC LIMIT ?2"
+        return try database.rows(sql, [.text(address), .integer(StoreReader.limit(limit))]) {
+            DeadLetter(change: $0.int64(0), kind: $0.text(1), id: $0.text(2), reason: $0.text(3))
         }
-        return found
     }
 
     /// Ids of memories that were archived after a change.
     public func archivedIDs(afterChange number: Int64) throws(StoreError) -> Set<String> {
         guard database.has(.changeStream) else { return [] }
-        let statement = try database.statement("SELECT DISTINCT id FROM changes WHERE number > ?1 AND kind = ?2")
-        defer { statement.reset() }
-        try statement.bind(1, number)
-        try statement.bind(2, Int64(ChangeKind.archived.rawValue))
-        var found: Set<String> = []
-        while try statement.step() { found.insert(statement.text(0)) }
-        return found
+        let sql = "SELECT DISTINCT id FROM changes WHERE number > ?1 AND kind = ?2"
+        let values: [Value] = [.integer(number), .integer(Int64(ChangeKind.archived.rawValue))]
+        return Set(try database.rows(sql, values) { $0.text(0) })
     }
 
     /// Returns a peer's dead letters after a change number, oldest first, as changes that can be pushed again. If there
@@ -136,37 +115,21 @@ extension StoreReader {
     /// Returns memories in the order in which they were inserted into this store.
     /// - Parameter row: the last row number of the previous page, or 0 for the first page.
     public func memories(afterRow row: Int64, limit: Int) throws(StoreError) -> [(row: Int64, memory: Memory)] {
-        let statement = try database.statement(
-            "SELECT \(MemoryRow.columns) FROM memories WHERE row > ?1 ORDER BY row LIMIT ?2")
-        defer { statement.reset() }
-        try statement.bind(1, row)
-        try statement.bind(2, StoreReader.limit(limit))
-        var found: [(row: Int64, memory: Memory)] = []
-        while try statement.step() {
-            let row = MemoryRow(statement)
-            found.append((row.row, row.memory))
-        }
-        return found
+        let sql = "SELECT \(MemoryRow.columns) FROM memories WHERE row > ?1 ORDER BY row LIMIT ?2"
+        let found = try database.rows(sql, [.integer(row), .integer(StoreReader.limit(limit))]) { MemoryRow($0) }
+        return found.map { (row: $0.row, memory: $0.memory) }
     }
 
     /// Returns links in key order, starting after `key`, or from the beginning if it is nil.
     public func links(after key: LinkKey?, limit: Int) throws(StoreError) -> [LinkKey] {
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT source_id, target_id, relation FROM links WHERE (source_id, target_id, relation) > (?1, ?2, ?3)
             ORDER BY source_id, target_id, relation LIMIT ?4
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, key?.sourceID ?? "")
-        try statement.bind(2, key?.targetID ?? "")
-        try statement.bind(3, key?.relation ?? "")
-        try statement.bind(4, StoreReader.limit(limit))
-        var found: [LinkKey] = []
-        while try statement.step() {
-            found.append(
-                LinkKey(sourceID: statement.text(0), targetID: statement.text(1), relation: statement.text(2)))
+            """
+        let start = key ?? LinkKey(sourceID: "", targetID: "", relation: "")
+        return try database.rows(sql, start.values + [.integer(StoreReader.limit(limit))]) {
+            LinkKey(sourceID: $0.text(0), targetID: $0.text(1), relation: $0.text(2))
         }
-        return found
     }
 
     /// Returns the ids of memories that were deleted after a change, oldest first. Ids deleted by one entry share a
@@ -176,18 +139,12 @@ extension StoreReader {
         after number: Int64, id: String = "", limit: Int
     ) throws(StoreError) -> [(id: String, number: Int64)] {
         guard database.has(.changeStream) else { return [] }
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT id, number FROM tombstones WHERE number > ?1 OR (number = ?1 AND ?3 <> '' AND id > ?3)
             ORDER BY number, id LIMIT ?2
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, number)
-        try statement.bind(2, StoreReader.limit(limit))
-        try statement.bind(3, id)
-        var found: [(id: String, number: Int64)] = []
-        while try statement.step() { found.append((statement.text(0), statement.int64(1))) }
-        return found
+            """
+        let values: [Value] = [.integer(number), .integer(StoreReader.limit(limit)), .text(id)]
+        return try database.rows(sql, values) { (id: $0.text(0), number: $0.int64(1)) }
     }
 
     /// Whether the id has a tombstone.
@@ -210,9 +167,7 @@ extension StoreReader {
 
     /// A memory as it was when it was archived.
     public func archivedMemory(id: String) throws(StoreError) -> Memory? {
-        let statement = try database.statement("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        return try statement.step() ? ArchivedMemory(statement).memory : nil
+        let sql = "SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1"
+        return try database.row(sql, [.text(id)]) { ArchivedMemory($0).memory }
     }
 }

@@ -26,24 +26,16 @@ public struct LinkRow: Hashable, Sendable {
 extension StoreReader {
     /// Returns the link with this key, or nil if there is none.
     public func link(_ key: LinkKey) throws(StoreError) -> LinkRow? {
-        let statement = try database.statement(
-            """
-            SELECT created_at, valid_until FROM links WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, key.sourceID)
-        try statement.bind(2, key.targetID)
-        try statement.bind(3, key.relation)
-        guard try statement.step() else { return nil }
-        return LinkRow(key: key, createdAt: statement.text(0), validUntil: statement.optionalText(1))
+        let sql = "SELECT created_at, valid_until FROM links WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3"
+        return try database.row(sql, key.values) {
+            LinkRow(key: key, createdAt: $0.text(0), validUntil: $0.optionalText(1))
+        }
     }
 
     /// Returns the queued action with this id, whatever its status.
     public func pendingAction(id: String) throws(StoreError) -> PendingAction? {
-        let statement = try database.statement("SELECT \(PendingRow.columns) FROM pending WHERE id = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        return try statement.step() ? PendingAction(try PendingRow(statement)) : nil
+        let sql = "SELECT \(PendingRow.columns) FROM pending WHERE id = ?1"
+        return try database.row(sql, [.text(id)]) { row throws(StoreError) in PendingAction(try PendingRow(row)) }
     }
 
     /// Returns standard bindings in namespace order, starting after the given namespace.
@@ -64,37 +56,23 @@ extension StoreReader {
     private func bindings(
         _ condition: String, _ namespace: String, _ limit: Int
     ) throws(StoreError) -> [StandardBinding] {
-        let statement = try database.statement(
-            "SELECT namespace, standard_id, parent_namespace, updated_at FROM standards \(condition)")
-        defer { statement.reset() }
-        try statement.bind(1, namespace)
-        try statement.bind(2, StoreReader.limit(limit))
-        var found: [StandardBinding] = []
-        while try statement.step() {
-            found.append(
-                StandardBinding(
-                    namespace: statement.text(0), memoryID: statement.text(1), parent: statement.optionalText(2),
-                    updatedAt: statement.text(3)))
+        let sql = "SELECT namespace, standard_id, parent_namespace, updated_at FROM standards \(condition)"
+        return try database.rows(sql, [.text(namespace), .integer(StoreReader.limit(limit))]) {
+            StandardBinding(
+                namespace: $0.text(0), memoryID: $0.text(1), parent: $0.optionalText(2), updatedAt: $0.text(3))
         }
-        return found
     }
 
     /// Returns the ids of archived memories ordered by archive time and id, starting after the given time and id.
     public func archivedIDs(
         after time: String, id: String, limit: Int
     ) throws(StoreError) -> [(id: String, archivedAt: String)] {
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT id, archived_at FROM archive WHERE archived_at > ?1 OR (archived_at = ?1 AND id > ?2)
             ORDER BY archived_at, id LIMIT ?3
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, time)
-        try statement.bind(2, id)
-        try statement.bind(3, StoreReader.limit(limit))
-        var found: [(id: String, archivedAt: String)] = []
-        while try statement.step() { found.append((statement.text(0), statement.text(1))) }
-        return found
+            """
+        let values: [Value] = [.text(time), .text(id), .integer(StoreReader.limit(limit))]
+        return try database.rows(sql, values) { (id: $0.text(0), archivedAt: $0.text(1)) }
     }
 
     /// Returns the changes after a number that cleared a standard or removed a link. They include those that have left
@@ -127,10 +105,7 @@ extension StoreReader {
     /// Counts the changes after a change number, such as those not yet pushed to a peer.
     public func changeCount(after number: Int64) throws(StoreError) -> Int {
         guard database.has(.changeStream) else { return 0 }
-        let statement = try database.statement(
-            "SELECT count(*) FROM changes WHERE number > ?1 AND NOT \(Change.isOfRecordSQL)")
-        defer { statement.reset() }
-        try statement.bind(1, number)
-        return try statement.step() ? Int(statement.int64(0)) : 0
+        let sql = "SELECT count(*) FROM changes WHERE number > ?1 AND NOT \(Change.isOfRecordSQL)"
+        return Int(try rows(sql, [.integer(number)]).first ?? 0)
     }
 }

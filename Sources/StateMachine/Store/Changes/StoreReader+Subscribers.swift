@@ -5,27 +5,22 @@ extension StoreReader {
     /// nothing yet.
     public func cursors() throws(StoreError) -> [String: Int64] {
         guard database.has(.changeStream) else { return [:] }
-        let statement = try database.statement("SELECT subscription_id, told FROM cursors")
-        defer { statement.reset() }
-        var found: [String: Int64] = [:]
-        while try statement.step() { found[statement.text(0)] = statement.int64(1) }
-        return found
+        let found = try database.rows("SELECT subscription_id, told FROM cursors", []) { ($0.text(0), $0.int64(1)) }
+        return Dictionary(found, uniquingKeysWith: { _, last in last })
     }
 
     /// Returns the dead-lettered events that are scheduled for a retry, by subscription id, oldest first.
     public func webhookEventsToRetry(limit: Int) throws(StoreError) -> [String: [Change]] {
         guard database.has(.changeStream) else { return [:] }
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT c.number, c.at, c.agent_id, c.id, c.other, p.address, \(database.has(.fleet) ? "c.version" : "NULL")
             FROM parked p JOIN changes c ON c.number = p.change
             WHERE p.again = 1 ORDER BY p.address, c.number LIMIT ?1
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, StoreReader.limit(limit))
-        var found: [String: [Change]] = [:]
-        while try statement.step() { found[statement.text(5), default: []].append(Change(announced: statement)) }
-        return found
+            """
+        let found = try database.rows(sql, [.integer(StoreReader.limit(limit))]) {
+            (address: $0.text(5), change: Change(announced: $0))
+        }
+        return Dictionary(grouping: found, by: { $0.address }).mapValues { events in events.map { $0.change } }
     }
 }
 

@@ -48,8 +48,7 @@ extension StoreReader {
         var binding = StoredStandard(memoryID: id, parent: parent, isParentNamed: false)
         if withMemory { binding.memory = try memory(id: id) }
         if let parent, database.has(.mergeAndAuthFixes) {
-            let statement = try database.statement(Table.namedParents.existsSQL)
-            binding.isParentNamed = try !rows(statement, [.text(namespace), .text(parent)]).isEmpty
+            binding.isParentNamed = try !rows(Table.namedParents.existsSQL, [.text(namespace), .text(parent)]).isEmpty
         }
         return binding
     }

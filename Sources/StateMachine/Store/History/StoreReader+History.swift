@@ -110,19 +110,17 @@ extension StoreReader {
         }
         if try isVisible(prefix) { return [prefix] }
         guard !prefix.isEmpty, try !wasID(prefix) else { return [] }
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT id FROM memories WHERE id COLLATE NOCASE >= ?1 AND id COLLATE NOCASE < ?2
             UNION SELECT id FROM archive WHERE id >= ?1 AND id < ?2
             UNION SELECT id FROM changes WHERE id >= ?1 AND id < ?2 ORDER BY 1
-            """)
-        defer { statement.reset() }
+            """
         // Generated ids are in lower case. U+10FFFF sorts after every character that can follow the prefix.
         let start = prefix.lowercased()
-        try statement.bind([.text(start), .text(start + "\u{10FFFF}")])
         var ids: [String] = []
-        while ids.count < Self.ambiguousIDsMax, try statement.step() {
-            if try isVisible(statement.text(0)) { ids.append(statement.text(0)) }
+        try database.scan(sql, [.text(start), .text(start + "\u{10FFFF}")]) { row throws(StoreError) in
+            if try isVisible(row.text(0)) { ids.append(row.text(0)) }
+            return ids.count < Self.ambiguousIDsMax
         }
         return ids
     }

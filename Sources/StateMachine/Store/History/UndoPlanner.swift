@@ -182,16 +182,13 @@ struct UndoPlanner {
     /// Returns the writes of a memory from the agent's first in the period on. Only that one has its `before`.
     private func writes(of id: String) throws(StoreError) -> [(change: Change, hadNoState: Bool)] {
         let selected = query.writes
-        let statement = try reader.database.statement(
-            "SELECT number FROM changes \(selected.whereClause) AND id = ? ORDER BY number LIMIT 1")
-        defer { statement.reset() }
-        try statement.bind(selected.arguments + [.text(id)])
-        guard try statement.step() else { return [] }
+        let sql = "SELECT number FROM changes \(selected.whereClause) AND id = ? ORDER BY number LIMIT 1"
+        guard let first = try reader.rows(sql, selected.arguments + [.text(id)]).first else { return [] }
         return try reader.database.rows(
             """
             SELECT \(reader.database.changeColumns(before: "CASE WHEN number = ?2 THEN before END")), before IS NULL
             FROM changes WHERE id = ?1 AND number >= ?2 AND \(Change.isWriteSQL) ORDER BY number
-            """, [.text(id), .integer(statement.int64(0))]
+            """, [.text(id), .integer(first)]
         ) { row throws(StoreError) in (try Change(row), row.int64(Int32(row.columnCount - 1)) == 1) }
     }
 }

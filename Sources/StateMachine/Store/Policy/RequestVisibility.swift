@@ -36,8 +36,8 @@ extension StoreReader {
         var parts = QueryParts()
         parts.require("number = ?", .integer(row.number))
         parts.requireVisibleRequestText(from: visibilityScope)
-        let statement = try database.statement("SELECT number FROM pending \(parts.whereClause)")
-        guard try rows(statement, parts.arguments).isEmpty else { return row.payload }
+        let sql = "SELECT number FROM pending \(parts.whereClause)"
+        guard try rows(sql, parts.arguments).isEmpty else { return row.payload }
         var payload = MetadataFields.object(row.payload) ?? JSONObject()
         let hidden: JSONValue = "(hidden)"
         for key in ["title", "content"] where payload[key] != nil { payload[key] = hidden }

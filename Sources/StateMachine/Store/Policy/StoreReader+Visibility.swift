@@ -31,8 +31,8 @@ extension StoreReader {
         let bounds: [QueryParts.Argument] = namespaces.bounds.map { .text($0) }
         // If the key's rows are a large share of the store, a scan in any order finds them quickly.
         let limit = min(Self.fewRowsMax, allocatedRowCount / 20)
-        let statement = try database.statement("SELECT count(*) FROM (\(own) LIMIT ?)")
-        guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
+        let sql = "SELECT count(*) FROM (\(own) LIMIT ?)"
+        guard let count = try rows(sql, bounds + [.integer(limit)]).first, count < limit else { return nil }
         parts.require("memories.row IN (\(own))", with: bounds)
         return "memories NOT INDEXED"
     }

@@ -58,16 +58,13 @@ extension StoreReader {
     }
 
     private func expiresAny(between one: String, and other: String) throws(StoreError) -> Bool {
-        let statement = try database.statement(
-            "SELECT row FROM memories WHERE expires_at > min(?1, ?2) AND expires_at <= max(?1, ?2) LIMIT 1")
-        return try !rows(statement, [.text(one), .text(other)]).isEmpty
+        let sql = "SELECT row FROM memories WHERE expires_at > min(?1, ?2) AND expires_at <= max(?1, ?2) LIMIT 1"
+        return try !rows(sql, [.text(one), .text(other)]).isEmpty
     }
 
     private func position(of row: Int64) throws(StoreError) -> ListPosition? {
-        let statement = try database.statement("SELECT priority, updated_at, id FROM memories WHERE row = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, row)
-        guard try statement.step() else { return nil }
-        return ListPosition(priority: Int(statement.int64(0)), updatedAt: statement.text(1), id: statement.text(2))
+        try database.row("SELECT priority, updated_at, id FROM memories WHERE row = ?1", [.integer(row)]) {
+            ListPosition(priority: Int($0.int64(0)), updatedAt: $0.text(1), id: $0.text(2))
+        }
     }
 }

@@ -29,13 +29,12 @@ extension StoreReader {
             let hash = SHA256Digest()
             var line = ByteWriter(capacity: 4_096)
             var rows = 0
-            let statement = try database.statement("SELECT * FROM \(table.name) ORDER BY \(table.key)")
-            defer { statement.reset() }
-            while try statement.step() {
+            try database.scan("SELECT * FROM \(table.name) ORDER BY \(table.key)", []) { row in
                 line.removeAll()
-                statement.writeColumns(to: &line)
+                row.writeColumns(to: &line)
                 hash.add(line.bytes)
                 rows += 1
+                return true
             }
             found.append(TableDigest(table: table.name, rows: rows, digest: hash.finish()))
         }
@@ -46,22 +45,16 @@ extension StoreReader {
     /// - Returns: nil if there is no such table.
     public func rowDigests(of table: String, offset: Int, limit: Int) throws(StoreError) -> [RowDigest]? {
         guard let key = database.tables.first(where: { $0.name == table })?.key else { return nil }
-        let statement = try database.statement(
-            "SELECT json_array(\(key)), * FROM \(table) ORDER BY \(key) LIMIT ? OFFSET ?")
-        defer { statement.reset() }
-        try statement.bind([
-            .integer(Int64(min(max(0, limit), StoreReader.rowDigestsMax))), .integer(Int64(max(0, offset))),
-        ])
+        let sql = "SELECT json_array(\(key)), * FROM \(table) ORDER BY \(key) LIMIT ? OFFSET ?"
+        let values: [Value] = [.count(min(max(0, limit), StoreReader.rowDigestsMax)), .count(max(0, offset))]
         let hash = SHA256Digest()
         var line = ByteWriter(capacity: 4_096)
-        var found: [RowDigest] = []
-        while try statement.step() {
+        return try database.rows(sql, values) { row -> RowDigest in
             line.removeAll()
-            statement.writeColumns(to: &line)
+            row.writeColumns(to: &line)
             hash.reset()
             hash.add(line.bytes)
-            found.append(RowDigest(key: statement.text(0), digest: hash.finish()))
+            return RowDigest(key: row.text(0), digest: hash.finish())
         }
-        return found
     }
 }

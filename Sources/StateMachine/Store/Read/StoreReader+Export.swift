@@ -157,8 +157,7 @@ extension StoreReader {
         parts.require("status = ? AND \(ActionVariant.isInPayloadSQL)", .text(PendingRow.pending))
         parts.requireVisible(from: visibilityScope, in: .pending)
         parts.requireVisibleRequestText(from: visibilityScope)
-        let statement = try database.statement("SELECT number FROM pending \(parts.whereClause) LIMIT 1")
-        return try !rows(statement, parts.arguments).isEmpty
+        return try !rows("SELECT number FROM pending \(parts.whereClause) LIMIT 1", parts.arguments).isEmpty
     }
 
     private func pendingSource(now: String) -> ExportSource {

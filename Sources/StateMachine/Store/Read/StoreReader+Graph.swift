@@ -64,23 +64,19 @@ extension StoreReader {
         var ends = QueryParts()
         ends.requireVisible(from: visibilityScope, ids: ["source_id", "target_id"])
         let visible = ends.conditions.map { " AND " + $0 }.joined()
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT * FROM (SELECT source_id, target_id, relation, created_at, valid_until FROM links
                 WHERE source_id = ?1\(visible) LIMIT \(limit))
             UNION SELECT * FROM (SELECT source_id, target_id, relation, created_at, valid_until FROM links
                 WHERE target_id = ?1\(visible) LIMIT \(limit))
             ORDER BY 4, 1, 2, 3 LIMIT \(limit)
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        try statement.bind(ends.arguments + ends.arguments, from: 2)
-        var found: [Link] = []
-        while try statement.step() {
-            var link = Link(statement)
+            """
+        let arguments: [QueryParts.Argument] = [.text(id)] + ends.arguments + ends.arguments
+        let found: [Link] = try database.rows(sql, with: arguments) { row in
+            var link = Link(row)
             // A peer sends `openEnd` for a link that is valid again.
-            if let end = statement.optionalText(4), end != LinkKey.openEnd { link.validUntil = end }
-            found.append(link)
+            if let end = row.optionalText(4), end != LinkKey.openEnd { link.validUntil = end }
+            return link
         }
         return try withSignatures(found)
     }
@@ -104,16 +100,12 @@ extension StoreReader {
         parts.require("links.valid_from IS NOT NULL")
         if let since { parts.require("links.valid_from >= ?", .text(since)) }
         if let until { parts.require("links.valid_from <= ?", .text(until)) }
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT \(GraphStep.columns) FROM \(spans) CROSS JOIN memories ON \(GraphStep.target) \(parts.whereClause)
             ORDER BY links.valid_from, links.created_at, links.target_id, links.relation LIMIT ?
-            """)
-        defer { statement.reset() }
-        try statement.bind(parts.arguments + [.integer(StoreReader.limit(limit))])
-        var found: [GraphStep] = []
-        while try statement.step() { found.append(GraphStep(statement, from: [sourceID])) }
-        return found
+            """
+        let arguments = parts.arguments + [.integer(StoreReader.limit(limit))]
+        return try database.rows(sql, with: arguments) { GraphStep($0, from: [sourceID]) }
     }
 
     /// Traverses outgoing links breadth-first. Results are ordered by depth, so the traversal stops at the level that
@@ -154,8 +146,8 @@ extension StoreReader {
     /// memories have none.
     private func spans(from id: String) throws(StoreError) -> String {
         guard database.has(.policyEnforcement) else { return "links" }
-        let history = try database.statement("SELECT 1 FROM link_history WHERE source_id = ? LIMIT 1")
-        guard try !rows(history, [.text(id)]).isEmpty else { return "links" }
+        let sql = "SELECT 1 FROM link_history WHERE source_id = ? LIMIT 1"
+        guard try !rows(sql, [.text(id)]).isEmpty else { return "links" }
         return """
             (SELECT * FROM links UNION ALL
             SELECT link_history.* FROM link_history JOIN links USING (source_id, target_id, relation)) AS links

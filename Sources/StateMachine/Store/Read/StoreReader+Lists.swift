@@ -85,13 +85,12 @@ extension StoreReader {
                 "archived_at <= ? AND (archived_at < ? OR id > ?)", .text(after.time), .text(after.time),
                 .text(after.id))
         }
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT rowid FROM archive \(parts.whereClause)
             ORDER BY archived_at DESC, id LIMIT ? OFFSET ?
-            """)
+            """
         return try rows(
-            statement, parts.arguments + [.integer(Self.limit(query.limit)), .integer(Int64(max(0, query.offset)))])
+            sql, parts.arguments + [.integer(Self.limit(query.limit)), .integer(Int64(max(0, query.offset)))])
     }
 
     /// Returns a GLOB pattern that lists the cases of each letter, because LIKE ignores case only in ASCII.
@@ -109,15 +108,10 @@ extension StoreReader {
     public func archiveCounts() throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
         parts.requireVisible(from: visibilityScope, in: .archive)
-        let statement = try database.statement(
-            "SELECT namespace, count(*) FROM archive \(parts.whereClause) GROUP BY 1 ORDER BY 2 DESC, 1")
-        defer { statement.reset() }
-        try statement.bind(parts.arguments)
-        var found: [StoreStats.NamespaceCount] = []
-        while try statement.step() {
-            found.append(StoreStats.NamespaceCount(namespace: statement.text(0), count: Int(statement.int64(1))))
+        let sql = "SELECT namespace, count(*) FROM archive \(parts.whereClause) GROUP BY 1 ORDER BY 2 DESC, 1"
+        return try database.rows(sql, with: parts.arguments) {
+            StoreStats.NamespaceCount(namespace: $0.text(0), count: Int($0.int64(1)))
         }
-        return found
     }
 
     // MARK: agents and pending actions
@@ -130,16 +124,13 @@ extension StoreReader {
     ) throws(StoreError) -> (agents: [AgentRegistration], total: Int) {
         var parts = viewed(from: nil).conditions(of: ListQuery(namespace: AgentRow.namespace), now: now)
         if let agentID { parts.require("title = ?", .text(AgentRow.title(agentID))) }
-        let counting = try database.statement("SELECT count(*) FROM memories \(parts.whereClause)")
-        let total = Int(try rows(counting, parts.arguments).first ?? 0)
-        let statement = try database.statement(
-            """
+        let total = Int(try rows("SELECT count(*) FROM memories \(parts.whereClause)", parts.arguments).first ?? 0)
+        let sql = """
             SELECT row FROM memories \(parts.whereClause)
             ORDER BY json_extract(metadata, '$.registered_at'), json_extract(metadata, '$.agent_id'), id
             LIMIT ? OFFSET ?
-            """)
-        let page = try rows(
-            statement, parts.arguments + [.integer(Self.limit(limit)), .integer(Int64(max(0, offset)))])
+            """
+        let page = try rows(sql, parts.arguments + [.integer(Self.limit(limit)), .integer(Int64(max(0, offset)))])
         let found = try memories(page).map { memory in
             let metadata = memory.metadataObject
             return AgentRegistration(
@@ -174,9 +165,8 @@ extension StoreReader {
                 .text(after.id))
         }
         let order = fleet == nil ? "number DESC" : "requested_at DESC, id"
-        let statement = try database.statement(
-            "SELECT number FROM pending \(parts.whereClause) ORDER BY \(order) LIMIT ?")
-        return try rows(statement, parts.arguments + [.integer(StoreReader.limit(limit))])
+        let sql = "SELECT number FROM pending \(parts.whereClause) ORDER BY \(order) LIMIT ?"
+        return try rows(sql, parts.arguments + [.integer(StoreReader.limit(limit))])
     }
 
     /// Returns the memory that an action would overwrite or delete, if this reader may see it.
@@ -221,23 +211,18 @@ extension StoreReader {
         parts.require("aliases.alias = ?", .text(alias))
         if let namespace { parts.require("memories.namespace = ?", .text(storedSpelling(namespace))) }
         parts.requireVisible(from: visibilityScope)
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT memories.id, memories.title, memories.namespace, memories.created_at
             FROM aliases CROSS JOIN memories ON \(QueryParts.hasID("aliases.entity_id")) \(parts.whereClause)
             ORDER BY memories.created_at DESC, memories.id LIMIT ?
-            """)
-        defer { statement.reset() }
-        try statement.bind(parts.arguments + [.integer(StoreReader.limit(limit))])
-        var found: [Entity] = []
-        while try statement.step() {
-            let id = statement.text(0)
-            found.append(
-                Entity(
-                    id: id, name: statement.text(1), namespace: statement.text(2), aliases: try aliases(of: id),
-                    position: TimePosition(time: statement.text(3), id: id)))
+            """
+        let arguments = parts.arguments + [.integer(StoreReader.limit(limit))]
+        return try database.rows(sql, with: arguments) { row throws(StoreError) in
+            let id = row.text(0)
+            return Entity(
+                id: id, name: row.text(1), namespace: row.text(2), aliases: try aliases(of: id),
+                position: TimePosition(time: row.text(3), id: id))
         }
-        return found
     }
 
     /// Returns the newest entity that has exactly this alias.
@@ -246,13 +231,8 @@ extension StoreReader {
     }
 
     private func aliases(of id: String) throws(StoreError) -> [String] {
-        let statement = try database.statement(
-            "SELECT alias FROM aliases WHERE entity_id = ?1 ORDER BY created_at, alias")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        var aliases: [String] = []
-        while try statement.step() { aliases.append(statement.text(0)) }
-        return aliases
+        let sql = "SELECT alias FROM aliases WHERE entity_id = ?1 ORDER BY created_at, alias"
+        return try database.rows(sql, [.text(id)]) { $0.text(0) }
     }
 
     // MARK: subscriptions
@@ -261,27 +241,18 @@ extension StoreReader {
     /// - Parameter owner: if set, only subscriptions that this agent created or that filter on this agent.
     public func subscriptions(owner: String?) throws(StoreError) -> [Subscription] {
         let filter = owner == nil ? "" : "WHERE agent_filter = ?1 OR created_by = ?1"
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT \(Subscription.columns) FROM subscriptions \(filter)
             ORDER BY number DESC LIMIT \(ApplyLimits.subscriptions.capacity)
             """
-        )
-        defer { statement.reset() }
-        if let owner { try statement.bind(1, owner) }
-        var found: [Subscription] = []
-        while try statement.step() { found.append(Subscription(statement)) }
+        let found = try database.rows(sql, owner == nil ? [] : [.optional(owner)]) { Subscription($0) }
         return found.filter { $0.namespaceFilter.map(hides) != true }
     }
 
     /// Returns the queued webhook deliveries, oldest first.
     public func deliveries(limit: Int) throws(StoreError) -> [Delivery] {
-        let statement = try database.statement("SELECT \(Delivery.columns) FROM deliveries ORDER BY number LIMIT ?1")
-        defer { statement.reset() }
-        try statement.bind(1, StoreReader.limit(limit))
-        var found: [Delivery] = []
-        while try statement.step() { found.append(Delivery(statement)) }
-        return found
+        let sql = "SELECT \(Delivery.columns) FROM deliveries ORDER BY number LIMIT ?1"
+        return try database.rows(sql, [.integer(StoreReader.limit(limit))]) { Delivery($0) }
     }
 
     /// Counts the subscriptions of all owners.
@@ -297,23 +268,17 @@ extension StoreReader {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireVisible(from: visibilityScope)
-        let statement = try database.statement(
-            "SELECT row FROM memories \(parts.whereClause) ORDER BY created_at, id")
-        return try rows(statement, parts.arguments)
+        return try rows("SELECT row FROM memories \(parts.whereClause) ORDER BY created_at, id", parts.arguments)
     }
 
     /// Returns the number of expired memories that garbage collection would find.
     public func expiredCount(at now: String) throws(StoreError) -> Int {
-        let statement = try database.statement("SELECT count(*) FROM memories WHERE expires_at < ?")
-        return Int(try rows(statement, [.text(now)]).first ?? 0)
+        Int(try rows("SELECT count(*) FROM memories WHERE expires_at < ?", [.text(now)]).first ?? 0)
     }
 
     /// Whether any memory has expired and can be garbage-collected.
     public func hasExpired(at now: String) throws(StoreError) -> Bool {
-        let statement = try database.statement("SELECT 1 FROM memories WHERE expires_at < ?1 LIMIT 1")
-        defer { statement.reset() }
-        try statement.bind(1, now)
-        return try statement.step()
+        try !rows("SELECT 1 FROM memories WHERE expires_at < ?1 LIMIT 1", [.text(now)]).isEmpty
     }
 }
 

@@ -28,12 +28,11 @@ extension StoreReader {
                 guard wanted > 0 else { break }
                 var narrowed = parts
                 narrowed.append(range)
-                let statement = try database.statement(
-                    """
+                let sql = """
                     SELECT row FROM \(table) \(narrowed.whereClause)
                     ORDER BY priority DESC, updated_at DESC, id LIMIT ? OFFSET ?
-                    """)
-                found += try rows(statement, narrowed.arguments + [.integer(wanted), .integer(offset)])
+                    """
+                found += try rows(sql, narrowed.arguments + [.integer(wanted), .integer(offset)])
                 offset = 0
             }
             return found

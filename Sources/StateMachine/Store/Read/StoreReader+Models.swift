@@ -7,11 +7,10 @@ extension StoreReader {
     /// - Returns: nil if no row from the start of `range` onward is in the `vectors` table. Only rows in that table can
     ///   lack passage vectors.
     public func longRows(in range: Range<Int64>) throws(StoreError) -> [Int64]? {
-        let any = try database.statement("SELECT row FROM vectors WHERE row >= ?1 LIMIT 1")
-        guard try !rows(any, [.integer(range.lowerBound)]).isEmpty else { return nil }
+        let anySQL = "SELECT row FROM vectors WHERE row >= ?1 LIMIT 1"
+        guard try !rows(anySQL, [.integer(range.lowerBound)]).isEmpty else { return nil }
         return try rows(
-            database.statement(
-                "SELECT row FROM memories WHERE row >= ?1 AND row < ?2 AND length(CAST(content AS BLOB)) > ?3"),
+            "SELECT row FROM memories WHERE row >= ?1 AND row < ?2 AND length(CAST(content AS BLOB)) > ?3",
             [.integer(range.lowerBound), .integer(range.upperBound), .integer(Int64(Passages.shortBytesMax))])
     }
 
@@ -19,8 +18,8 @@ extension StoreReader {
     public func dropStep(keeping kept: Set<String>) throws(StoreError) -> ModelStepCommand? {
         let limit = Int64(ModelStepCommand.rowsMax)
         if let model = try database.passageModels().first(where: { !kept.contains($0) }) {
-            let some = try database.statement("SELECT row FROM passages WHERE model = ?1 ORDER BY row LIMIT ?2")
-            return .drop(model: model, rows: try rows(some, [.text(model), .integer(limit)]))
+            let sql = "SELECT row FROM passages WHERE model = ?1 ORDER BY row LIMIT ?2"
+            return .drop(model: model, rows: try rows(sql, [.text(model), .integer(limit)]))
         }
         // A leader with a different model re-embeds all rows, so the vectors of an unused model are either the oldest
         // or the newest by `changed_index`, the log index at which a vector was written.
@@ -42,24 +41,15 @@ extension Database {
 
     fileprivate func passageModels() throws(StoreError) -> [String] {
         guard has(.embeddingModels) else { return [] }
-        let next = try statement("SELECT model FROM passages WHERE model > ?1 ORDER BY model LIMIT 1")
-        defer { next.reset() }
+        let sql = "SELECT model FROM passages WHERE model > ?1 ORDER BY model LIMIT 1"
         var models: [String] = []
-        while true {
-            try next.bind(1, models.last ?? "")
-            guard try next.step() else { return models }
-            models.append(next.text(0))
-            next.reset()
-        }
+        while let next = try row(sql, [.text(models.last ?? "")], { $0.text(0) }) { models.append(next) }
+        return models
     }
 
     fileprivate func vectorModels(fromEnd end: String, limit: Int) throws(StoreError) -> [(row: Int64, model: String)] {
-        let some = try statement("SELECT row, model FROM vectors ORDER BY changed_index \(end) LIMIT ?1")
-        defer { some.reset() }
-        try some.bind(1, Value.count(limit))
-        var found: [(row: Int64, model: String)] = []
-        while try some.step() { found.append((some.int64(0), some.text(1))) }
-        return found
+        let sql = "SELECT row, model FROM vectors ORDER BY changed_index \(end) LIMIT ?1"
+        return try rows(sql, [.count(limit)]) { (row: $0.int64(0), model: $0.text(1)) }
     }
 
     /// Calls `body` for each row in the range that has vectors of `model`, in either the `vectors` or the `passages`
@@ -71,17 +61,15 @@ extension Database {
     {
         let condition = "WHERE model = ?1 AND row >= ?2 AND row <= ?3 ORDER BY row"
         let values: [Value] = [.text(model), .integer(rows.lowerBound), .integer(rows.upperBound)]
-        let single = try statement("SELECT row, vector FROM vectors \(condition)")
-        defer { single.reset() }
-        try single.bind(values)
-        while try single.step() { body(single.int64(0), [VectorBytes.floats(single.bytes(1))]) }
+        try scan("SELECT row, vector FROM vectors \(condition)", values) { single in
+            body(single.int64(0), [VectorBytes.floats(single.bytes(1))])
+            return true
+        }
         guard has(.embeddingModels) else { return }
-        let several = try statement("SELECT row, count, vectors FROM passages \(condition)")
-        defer { several.reset() }
-        try several.bind(values)
-        while try several.step() {
+        try scan("SELECT row, count, vectors FROM passages \(condition)", values) { several in
             let count = Int(min(several.int64(1), Int64(Passages.vectorsMax)))
             body(several.int64(0), VectorBytes.vectors(ofHalves: several.bytes(2), count: count))
+            return true
         }
     }
 }

@@ -79,14 +79,11 @@ extension StoreReader {
         if let range { parts.require("namespace <= ?", .text(range.isSubtree ? range.root + "0" : range.root)) }
         parts.requireLive(now: now)
         parts.requireVisible(from: visibilityScope)
-        let statement = try database.statement(
-            """
+        let sql = """
             SELECT namespace FROM memories INDEXED BY memories_namespace_order \(parts.whereClause)
             ORDER BY namespace LIMIT 1
-            """)
-        defer { statement.reset() }
-        try statement.bind(parts.arguments)
-        return try statement.step() ? statement.text(0) : nil
+            """
+        return try database.rows(sql, with: parts.arguments) { $0.text(0) }.first
     }
 
     /// Returns the number of live, visible memories in the descendants of a namespace, or 0 without a namespace.
@@ -137,16 +134,10 @@ extension StoreReader {
         let index = expiredAt == nil ? "memories_namespace_order" : "memories_expiry"
         let few: String? = expiredAt == nil ? try restrictToFewRows(&parts) : nil
         let table = few ?? "memories INDEXED BY \(index)"
-        let statement = try database.statement(
-            "SELECT namespace, count(*) FROM \(table) \(parts.whereClause) GROUP BY namespace")
-        defer { statement.reset() }
-        try statement.bind(parts.arguments)
-        var found: [StoreStats.NamespaceCount] = []
-        while try statement.step() {
-            found.append(
-                StoreStats.NamespaceCount(namespace: statement.text(0), count: Int(statement.int64(1))))
+        let sql = "SELECT namespace, count(*) FROM \(table) \(parts.whereClause) GROUP BY namespace"
+        return try database.rows(sql, with: parts.arguments) {
+            StoreStats.NamespaceCount(namespace: $0.text(0), count: Int($0.int64(1)))
         }
-        return found
     }
 
     /// Builds the namespace tree with the number of live memories in each node.
@@ -178,11 +169,8 @@ extension StoreReader {
 
     func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {
         guard !hides(namespace) else { return nil }
-        let statement = try database.statement(
-            "SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, namespace)
-        return try statement.step() ? (statement.text(0), statement.optionalText(1)) : nil
+        let sql = "SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1"
+        return try database.row(sql, [.text(namespace)]) { (memoryID: $0.text(0), parent: $0.optionalText(1)) }
     }
 
     /// Returns the namespaces from which `namespace` inherits standards, most general first: `*`, the explicit parents

@@ -38,9 +38,8 @@ extension StoreReader {
         var found: [Int64] = []
         for namespace in NamespacePath.visible(fromProject: project) {
             let parts = conditions(of: ListQuery(namespace: namespace, limit: limit), now: now)
-            let statement = try database.statement(
-                "SELECT row FROM memories \(parts.whereClause) ORDER BY priority DESC, updated_at DESC LIMIT ?")
-            found += try rows(statement, parts.arguments + [.integer(Self.limit(limit))])
+            let sql = "SELECT row FROM memories \(parts.whereClause) ORDER BY priority DESC, updated_at DESC LIMIT ?"
+            found += try rows(sql, parts.arguments + [.integer(Self.limit(limit))])
         }
         return try memories(found)
     }

@@ -58,8 +58,7 @@ extension StoreReader {
     }
 
     private func count(_ table: String, _ parts: QueryParts) throws(StoreError) -> Int {
-        let statement = try database.statement("SELECT count(*) FROM \(table) \(parts.whereClause)")
-        return Int(try rows(statement, parts.arguments).first ?? 0)
+        Int(try rows("SELECT count(*) FROM \(table) \(parts.whereClause)", parts.arguments).first ?? 0)
     }
 
     private func expiring(from now: String) throws(StoreError) -> Int {

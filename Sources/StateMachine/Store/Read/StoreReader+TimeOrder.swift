@@ -27,9 +27,8 @@ extension StoreReader {
         if query.order == .expiry { parts.require("expires_at > ?", .text(now)) }
         let table = try restrictToFewRows(&parts, of: query, wanted: limit) ?? "memories"
         return try withPrefilter(for: query, parts) { (parts) throws(StoreError) in
-            let statement = try database.statement(
-                "SELECT count(*) FROM (SELECT 1 FROM \(table) \(parts.whereClause) LIMIT ?)")
-            return Int(try rows(statement, parts.arguments + [.integer(Int64(limit))]).first ?? 0)
+            let sql = "SELECT count(*) FROM (SELECT 1 FROM \(table) \(parts.whereClause) LIMIT ?)"
+            return Int(try rows(sql, parts.arguments + [.integer(Int64(limit))]).first ?? 0)
         }
     }
 
@@ -78,19 +77,17 @@ extension StoreReader {
                 selects.append("SELECT row, \(column), id FROM \(table) \(range.whereClause)")
                 arguments += range.arguments
             }
-            let statement = try database.statement(
-                "\(selects.joined(separator: " UNION ALL ")) ORDER BY 2 \(direction), 3 LIMIT ? OFFSET ?")
+            let sql = "\(selects.joined(separator: " UNION ALL ")) ORDER BY 2 \(direction), 3 LIMIT ? OFFSET ?"
             arguments += [.integer(Self.limit(query.limit)), .integer(Int64(max(0, query.offset)))]
-            return try rows(statement, arguments)
+            return try rows(sql, arguments)
         }
     }
 
     /// Returns the priorities that memories have, with one index lookup for each.
     private func priorities() throws(StoreError) -> [Int64] {
-        let statement = try database.statement(
-            "SELECT priority FROM memories WHERE priority < ? ORDER BY 1 DESC LIMIT 1")
+        let sql = "SELECT priority FROM memories WHERE priority < ? ORDER BY 1 DESC LIMIT 1"
         var found = [Int64]()
-        while let next = try rows(statement, [.integer(found.last ?? .max)]).first { found.append(next) }
+        while let next = try rows(sql, [.integer(found.last ?? .max)]).first { found.append(next) }
         return found
     }
 

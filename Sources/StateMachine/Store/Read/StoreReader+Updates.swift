@@ -62,25 +62,21 @@ extension StoreReader {
     /// Prepares a query that merges the matching rows of all priorities as they are read.
     /// - Returns: a statement that yields `row` and `updated_at`, or nil if the store is empty.
     private func merged(_ condition: String, order: String) throws(StoreError) -> Statement? {
-        let statement = try database.statement(
-            """
+        let sql = """
             WITH RECURSIVE found(priority) AS (
                 SELECT max(priority) FROM memories UNION ALL
                 SELECT (SELECT max(priority) FROM memories WHERE priority < found.priority) FROM found
                 WHERE found.priority IS NOT NULL)
             SELECT priority FROM found WHERE priority IS NOT NULL
-            """)
-        let priorities = try rows(statement, [])
+            """
+        let priorities = try rows(sql, [])
         guard !priorities.isEmpty else { return nil }
         let parts = priorities.map { "SELECT row, updated_at FROM memories WHERE priority = \($0) AND \(condition)" }
         return try database.statement(parts.joined(separator: " UNION ALL ") + " ORDER BY \(order)")
     }
 
     private func row(id: String) throws(StoreError) -> Int64? {
-        let statement = try database.statement("SELECT row FROM memories WHERE \(ApplyStatements.exactID)")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        return try statement.step() ? statement.int64(0) : nil
+        try database.row("SELECT row FROM memories WHERE \(ApplyStatements.exactID)", [.text(id)]) { $0.int64(0) }
     }
 }
 

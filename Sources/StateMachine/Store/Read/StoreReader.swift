@@ -62,11 +62,8 @@ public struct StoreReader {
 
     /// The memory with exactly this id.
     public func memory(id: String) throws(StoreError) -> Memory? {
-        let statement = try database.statement(
-            "SELECT \(MemoryRow.columns) FROM memories WHERE \(ApplyStatements.exactID)")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        return try statement.step() ? MemoryRow(statement).memory : nil
+        let sql = "SELECT \(MemoryRow.columns) FROM memories WHERE \(ApplyStatements.exactID)"
+        return try database.row(sql, [.text(id)]) { MemoryRow($0).memory }
     }
 
     /// Looks up a memory by exact id, then by id prefix, ignoring ASCII case and without wildcards. A string that was
@@ -85,12 +82,8 @@ public struct StoreReader {
 
     func wasID(_ id: String) throws(StoreError) -> Bool {
         func namespaces(in table: Table, where condition: String = "1") throws(StoreError) -> [String] {
-            let statement = try database.statement("SELECT namespace FROM \(table.name) WHERE id = ?1 AND \(condition)")
-            defer { statement.reset() }
-            try statement.bind(1, id)
-            var found: [String] = []
-            while try statement.step() { found.append(statement.text(0)) }
-            return found
+            let sql = "SELECT namespace FROM \(table.name) WHERE id = ?1 AND \(condition)"
+            return try database.rows(sql, [.text(id)]) { $0.text(0) }
         }
         let previousNamespaces = database.has(.mergeAndAuthFixes) ? try namespaces(in: .removedIDNamespaces) : []
         if try (previousNamespaces + namespaces(in: .archive)).contains(where: canRead) { return true }
@@ -101,22 +94,20 @@ public struct StoreReader {
         // These tables do not record the memory's namespace, so they apply to every API key.
         var tables: [Table] = database.has(.policyEnforcement) ? [.removedIDs] : []
         if database.has(.changeStream), previousNamespaces.isEmpty { tables.append(.tombstones) }
-        for table in tables where try !rows(database.statement(table.existsSQL), [.text(id)]).isEmpty { return true }
+        for table in tables where try !rows(table.existsSQL, [.text(id)]).isEmpty { return true }
         return false
     }
 
     /// Scans the case-insensitive id index, starting at `prefix`, until an id no longer has that prefix.
     private func ids(withPrefix prefix: String) throws(StoreError) -> [String] {
-        let statement = try database.statement(
-            "SELECT id FROM memories WHERE id COLLATE NOCASE >= ?1 ORDER BY id COLLATE NOCASE, id")
-        defer { statement.reset() }
-        try statement.bind(1, prefix)
+        let sql = "SELECT id FROM memories WHERE id COLLATE NOCASE >= ?1 ORDER BY id COLLATE NOCASE, id"
         var ids: [String] = []
-        while ids.count < StoreReader.ambiguousIDsMax, try statement.step() {
-            let id = statement.text(0)
-            guard StoreReader.begins(id, with: prefix) else { break }
-            if visibilityScope.hidesRows, try memory(id: id).map(canSee) != true { continue }
+        try database.scan(sql, [.text(prefix)]) { row throws(StoreError) in
+            let id = row.text(0)
+            guard StoreReader.begins(id, with: prefix) else { return false }
+            if visibilityScope.hidesRows, try memory(id: id).map(canSee) != true { return true }
             ids.append(id)
+            return ids.count < StoreReader.ambiguousIDsMax
         }
         return ids
     }
@@ -131,10 +122,8 @@ public struct StoreReader {
 
     /// Returns a register's version and value, or nil if it was never set.
     public func register(_ key: String) throws(StoreError) -> (version: UInt64, value: [UInt8])? {
-        let statement = try database.statement("SELECT version, value FROM registers WHERE key = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, key)
-        return try statement.step() ? (UInt64(bitPattern: statement.int64(0)), statement.blob(1)) : nil
+        let sql = "SELECT version, value FROM registers WHERE key = ?1"
+        return try database.row(sql, [.text(key)]) { (version: UInt64(bitPattern: $0.int64(0)), value: $0.blob(1)) }
     }
 
     /// Returns the number of memories, including expired ones.
@@ -144,13 +133,10 @@ public struct StoreReader {
 
     /// Reads one row and runs one full-text query as a health check. Its cost does not depend on the size of the store.
     public func integrityProbe() throws(StoreError) {
-        let row = try database.statement("SELECT \(MemoryRow.columns) FROM memories ORDER BY row DESC LIMIT 1")
-        defer { row.reset() }
-        if try row.step() { _ = MemoryRow(row) }
-        let text = try database.statement("SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 LIMIT 1")
-        defer { text.reset() }
-        try text.bind(1, FullTextQuery.fallback.expression)
-        _ = try text.step()
+        let newestSQL = "SELECT \(MemoryRow.columns) FROM memories ORDER BY row DESC LIMIT 1"
+        _ = try database.row(newestSQL, []) { MemoryRow($0) }
+        let matchSQL = "SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 LIMIT 1"
+        _ = try rows(matchSQL, [.text(FullTextQuery.fallback.expression)])
     }
 
     /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode. `NameKeys.swift` does the
@@ -167,14 +153,10 @@ public struct StoreReader {
 
     static func limit(_ requested: Int) -> Int64 { Int64(min(max(0, requested), limitMax)) }
 
-    /// Runs a statement and returns its first column as row numbers. Content is loaded afterwards and only for the
+    /// Runs a query and returns its first column as row numbers. Content is loaded afterwards and only for the
     /// selected rows, because sorting with the content would move megabytes.
-    func rows(_ statement: Statement, _ arguments: [QueryParts.Argument]) throws(StoreError) -> [Int64] {
-        defer { statement.reset() }
-        try statement.bind(arguments)
-        var rows: [Int64] = []
-        while try statement.step() { rows.append(statement.int64(0)) }
-        return rows
+    func rows(_ sql: String, _ arguments: [QueryParts.Argument]) throws(StoreError) -> [Int64] {
+        try database.rows(sql, with: arguments) { $0.int64(0) }
     }
 
     func memories(_ rows: [Int64]) throws(StoreError) -> [Memory] {
@@ -192,9 +174,7 @@ public struct StoreReader {
     }
 
     func memoryIfPresent(row: Int64) throws(StoreError) -> Memory? {
-        let statement = try database.statement("SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, row)
-        return try statement.step() ? MemoryRow(statement).memory : nil
+        let sql = "SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1"
+        return try database.row(sql, [.integer(row)]) { MemoryRow($0).memory }
     }
 }

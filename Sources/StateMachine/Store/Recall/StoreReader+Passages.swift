@@ -11,7 +11,7 @@ extension StoreReader {
         let long = hits.indices.filter { hits[$0].memory.content.utf8.count > Passages.shortBytesMax }
         guard !long.isEmpty else { return }
         let terms = QueryTermMatcher(query.ranking == .vector ? "" : query.context, database.segmenter)
-        let rowByID = try database.statement("SELECT row FROM memories WHERE \(ApplyStatements.exactID)")
+        let rowByID = "SELECT row FROM memories WHERE \(ApplyStatements.exactID)"
         var bytesLeft = Self.passageBytesMax
         for hitIndex in long {
             let memory = hits[hitIndex].memory

@@ -208,13 +208,11 @@ extension StoreReader {
     /// Converts a timestamp with SQLite's `julianday`, so that both times in an age calculation are rounded the same
     /// way.
     func julianDay(_ now: String) throws(StoreError) -> Double {
-        let statement = try database.statement("SELECT julianday(?1)")
-        defer { statement.reset() }
-        try statement.bind(1, now)
-        guard try statement.step(), !statement.isNull(0) else {
+        let found = try database.row("SELECT julianday(?1)", [.text(now)]) { $0.value(0) }
+        guard case .double(let day)? = found else {
             throw StoreError(doing: "rank memories", message: "`now` is not a timestamp: \(now)")
         }
-        return statement.double(0)
+        return day
     }
 }
 

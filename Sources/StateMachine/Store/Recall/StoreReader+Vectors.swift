@@ -30,7 +30,7 @@ extension StoreReader {
 
     /// Returns all row numbers, read from a covering index.
     public func allRows() throws(StoreError) -> [Int64] {
-        try rows(database.statement("SELECT row FROM memories INDEXED BY memories_order"), [])
+        try rows("SELECT row FROM memories INDEXED BY memories_order", [])
     }
 
     /// Finds the live memory whose first vector is nearest, for duplicate detection. Later passages are ignored,

@@ -67,7 +67,7 @@ extension StoreReader {
         var lookups: [NamespaceLookup] = []
         var wanted: [(row: Int64, lookup: Int, hasText: Bool)] = []
         for namespace in namespaces {
-            let all = try rows(database.statement("SELECT row FROM memories WHERE namespace = ?"), [.text(namespace)])
+            let all = try rows("SELECT row FROM memories WHERE namespace = ?", [.text(namespace)])
             let newest = all.sorted().suffix(NamespaceLookup.loadedRowsMax)
             for (position, row) in newest.enumerated() {
                 wanted.append((row, lookups.count, newest.count - position <= NamespaceLookup.textsMax))
@@ -83,16 +83,15 @@ extension StoreReader {
 
     /// - Parameter hasText: Whether to read the content and the tags.
     private func titleChange(row: Int64, hasText: Bool) throws(StoreError) -> TitleChange? {
-        let statement = try database.statement(
+        let sql =
             hasText
-                ? "SELECT namespace, id, title, scope, content, tags FROM memories WHERE row = ?1"
-                : "SELECT '', id, title, scope, '', '' FROM memories WHERE row = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, row)
-        guard try statement.step() else { return nil }
-        let text = TitleChange.Text(
-            id: statement.text(1), title: statement.text(2), content: statement.text(4), tags: statement.text(5),
-            scope: RowScope.number(statement.text(3)))
-        return TitleChange(row: row, namespace: statement.text(0), text: text)
+            ? "SELECT namespace, id, title, scope, content, tags FROM memories WHERE row = ?1"
+            : "SELECT '', id, title, scope, '', '' FROM memories WHERE row = ?1"
+        return try database.row(sql, [.integer(row)]) { found -> TitleChange in
+            let text = TitleChange.Text(
+                id: found.text(1), title: found.text(2), content: found.text(4), tags: found.text(5),
+                scope: RowScope.number(found.text(3)))
+            return TitleChange(row: row, namespace: found.text(0), text: text)
+        }
     }
 }
