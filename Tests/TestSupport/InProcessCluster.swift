@@ -1,6 +1,7 @@
 import Client
 import ClusterTools
 import Foundation
+import LocalStore
 import Logging
 import MnemeStore
 import Posix
@@ -100,7 +101,7 @@ enum InProcessCluster {
 /// Simulates a node that has not applied the newest log entries yet.
 ///
 /// Reads see the older store until a write or a non-stale read barrier makes the node catch up, as on a real node.
-final class LaggingNode: MemoryService {
+final class LaggingNode: ServiceDouble {
     private let ahead: LocalService
     private let before: LocalService
     private let hasCaughtUp = Atomic<Bool>(false)

@@ -12,7 +12,7 @@ import Testing
 @testable import Service
 
 /// A `LocalStore` that records its calls. Tests can inject failures, but every successful result comes from the store.
-final class LocalService: MemoryService {
+final class LocalService: ServiceDouble {
     private struct State {
         var locatedMembers: [MembershipView.Member]?
         var storage: StorageReport?

@@ -2,6 +2,7 @@
 //
 // Every wait is for an event and has a deadline.
 
+import LocalStore
 import Logging
 import NIOCore
 import Raft
@@ -102,7 +103,7 @@ final class ManualClock: Clock, TimeSource {
 
 /// A service that signals every read and write, so that a test can wait for the dispatcher to poll or to settle
 /// deliveries.
-final class SignalingService: MemoryService {
+final class SignalingService: ServiceDouble {
     private let base: LocalService
     private let events: EventSignal
     private let counts = Mutex((reads: 0, readsWithoutCommit: 0, failures: 0))

@@ -101,7 +101,7 @@ final class SimulatedShard: Sendable {
 }
 
 /// One node of a simulated shard, as its operations see it.
-struct SimulatedNode: MemoryService {
+struct SimulatedNode: ServiceDouble {
     let shard: SimulatedShard
     let isLeader: Bool
 

@@ -7,7 +7,7 @@ import Synchronization
 /// directory.
 ///
 /// Every response comes from that store.
-public final class LocalStore: MemoryService {
+public final class LocalStore: ServiceDouble {
     public let store: MemoryStore
     public let directory: String
     private let identity: UInt64
