@@ -72,10 +72,10 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         try await base.read(body)
     }
     func read<Result: Sendable>(
-        _ turn: ReadContext, in pinned: PinnedRead?,
+        _ context: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
-        try await base.read(turn, in: pinned, body)
+        try await base.read(context, in: pinned, body)
     }
     func readIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result

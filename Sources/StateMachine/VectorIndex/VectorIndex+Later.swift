@@ -24,7 +24,7 @@ public struct SlotsAfter {
 }
 
 extension VectorIndex {
-    func addLater(
+    func addSlotsAppendedDuringSearch(
         _ later: SlotsAfter, to matches: inout [VectorMatch], _ query: ExactQuery, wanted: Int
     ) {
         var next = max(0, later.first)

@@ -119,7 +119,7 @@ extension VectorIndex {
             ? rank(query, best, wanted: wanted)
             : scanExactly(query, view, search.allowed, wanted: wanted, scratch)
         if let later = search.later ?? (search.allowed == nil ? SlotsAfter(first: view.count) { _ in true } : nil) {
-            addLater(later, to: &matches, query, wanted: wanted)
+            addSlotsAppendedDuringSearch(later, to: &matches, query, wanted: wanted)
         }
         return matches
     }

@@ -266,28 +266,28 @@ final class ReplicatedMemoryService: MemoryService {
     }
 
     func read<Result: Sendable>(
-        _ turn: ReadContext, in pinned: PinnedRead?,
+        _ readContext: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
-        let reach = turn.reach == nil || takeCommittingTurn() ? nil : turn.reach
+        let reach = readContext.reach == nil || shouldForceCommit() ? nil : readContext.reach
         if let reach, pinned == nil, MultiThreadedEventLoopGroup.currentEventLoop != nil {
             do {
-                let result = try readers.runInline(turn) { try store.readIfIdle(within: reach, until: $0, body) }
+                let result = try readers.runInline(readContext) { try store.readIfIdle(within: reach, until: $0, body) }
                 if let result { return result }
             } catch {
                 throw failure(ofRead: error)
             }
         }
-        return try await schedule(turn) { [store] interruption in
+        return try await schedule(readContext) { [store] interruption in
             if let pinned { return try pinned.read(until: interruption, body) }
-            if turn.skipsOpenTransaction { return try store.readCommitted(until: interruption, body) }
+            if readContext.skipsOpenTransaction { return try store.readCommitted(until: interruption, body) }
             return try store.read(within: reach, until: interruption, body)
         }
     }
 
     /// Lets one recall in 100 ms cause a commit on a quiet leader. Background jobs see only committed writes, so saving
     /// this commit would delay the vector of a new memory. A busy leader commits with each batch of vectors anyway.
-    private func takeCommittingTurn() -> Bool {
+    private func shouldForceCommit() -> Bool {
         let period = context.clock.monotonicNanoseconds() / 100_000_000
         guard lastRecallPeriod.exchange(period, ordering: .relaxed) != period else { return false }
         let index = store.applied().index
@@ -301,16 +301,16 @@ final class ReplicatedMemoryService: MemoryService {
         do throws(StoreError) { return try store.readIfIdle(body) } catch { throw failure(ofRead: error) }
     }
 
-    func similarTitles(_ query: SimilarTitlesQuery, _ turn: ReadContext) async throws(ServiceError) -> [String] {
+    func similarTitles(_ query: SimilarTitlesQuery, _ readContext: ReadContext) async throws(ServiceError) -> [String] {
         if let ids = store.similarTitles(query) { return ids }
-        return try await schedule(turn) { [store] in try store.loadSimilarTitles(query, until: $0) }
+        return try await schedule(readContext) { [store] in try store.loadSimilarTitles(query, until: $0) }
     }
 
     private func schedule<Result: Sendable>(
-        _ turn: ReadContext, _ read: @escaping @Sendable (ReadInterruption) throws -> Result
+        _ readContext: ReadContext, _ read: @escaping @Sendable (ReadInterruption) throws -> Result
     ) async throws(ServiceError) -> Result {
         do {
-            return try await readers.run(turn, read)
+            return try await readers.run(readContext, read)
         } catch let refusal as ServiceError {
             throw refusal
         } catch {

@@ -152,15 +152,15 @@ extension StoreReader {
         _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter, wanted: Int, rareOnesSuffice: Bool,
         near: [Int64], downweighted: Set<String> = []
     ) throws(StoreError) -> WordScores {
-        let share = view.selectivity(filter)
-        let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * share))
+        let selectivity = view.selectivity(filter)
+        let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * selectivity))
         let terms = RecallTerms(query.context, segmenter)
         var counted = try counted(terms, view)
         for (offset, term) in terms.terms.enumerated() where downweighted.contains(term.word) {
             counted[offset].weight *= Weights.relativeWord
         }
         let phrases = counted.sorted { $0.rows < $1.rows }.filter { !$0.forms.isEmpty }
-        guard share > 0, !phrases.isEmpty else { return WordScores() }
+        guard selectivity > 0, !phrases.isEmpty else { return WordScores() }
         let rare = rareTerms(phrases, rowsMax: rowsMax)
         let scanned = try fewRows(passing: filter, view).flatMap { rows throws(StoreError) -> ScannedTexts? in
             if let counted = ScannedTexts(matchesOf: phrases, among: rows) { return counted }
@@ -174,27 +174,28 @@ extension StoreReader {
             for (row, rank) in scanned.ranks(by: words, joinedBy: join, averageLength: length) { best.add(row, rank) }
             return best.scores
         }
-        var found = try bestRanks(rare)
-        var byAll = rare.count == phrases.count ? found : nil
+        var rareTermRanks = try bestRanks(rare)
+        var allTermRanks = rare.count == phrases.count ? rareTermRanks : nil
         // Without a query vector, only the remaining terms can distinguish an old row from the many others that contain
         // its rarest terms.
         let isCrowded =
-            Double(phrases[0].rows) * share > Double(Bounds.scored) || (byAll == nil && found.count >= wanted)
+            Double(phrases[0].rows) * selectivity > Double(Bounds.scored)
+            || (allTermRanks == nil && rareTermRanks.count >= wanted)
         if query.vector == nil, isCrowded, phrases.count > 1 {
-            let together = conjunctionTerms(phrases, view, share: share)
-            found.merge(try bestRanks(together, .all), uniquingKeysWith: max)
+            let together = conjunctionTerms(phrases, view, selectivity: selectivity)
+            rareTermRanks.merge(try bestRanks(together, .all), uniquingKeysWith: max)
         }
         // The rare terms may occur only in rows that are filtered out. With a query vector one match is enough, because
         // vector search finds the rows that have the common terms.
         let enough = query.vector == nil ? Int(StoreReader.limit(query.limit)) : 1
-        if byAll == nil, found.count < enough || !rareOnesSuffice {
-            byAll = try bestRanks(phrases)
+        if allTermRanks == nil, rareTermRanks.count < enough || !rareOnesSuffice {
+            allTermRanks = try bestRanks(phrases)
         }
-        var scores = WordScores(ranks: byAll ?? [:])
+        var scores = WordScores(ranks: allTermRanks ?? [:])
         // If there are fewer than `wanted` matches, they are already all the rows that contain any term.
-        if scores.ranks.count >= wanted || byAll == nil {
+        if scores.ranks.count >= wanted || allTermRanks == nil {
             // Score candidates against all terms, however they were retrieved. Interleave both kinds, best first.
-            let best = found.keys.sorted { (found[$0] ?? 0, $0) > (found[$1] ?? 0, $1) }
+            let best = rareTermRanks.keys.sorted { (rareTermRanks[$0] ?? 0, $0) > (rareTermRanks[$1] ?? 0, $1) }
             let rows = (Array(near.enumerated()) + Array(best.enumerated())).sorted { $0.offset < $1.offset }
             let unranked = rows.map(\.element).filter { scores.ranks[$0] == nil }
             if let all = scanned?.ranks(by: phrases, averageLength: length) {
@@ -203,7 +204,7 @@ extension StoreReader {
             } else {
                 scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
             }
-            scores.ranks.merge(found, uniquingKeysWith: max)
+            scores.ranks.merge(rareTermRanks, uniquingKeysWith: max)
         }
         scores.allTermsScore = counted.allTermsScore
         return scores
@@ -212,9 +213,9 @@ extension StoreReader {
     /// Chooses the rarest terms for an AND query: at least two, and enough that few rows are expected to contain them
     /// all.
     /// - Parameter words: sorted by ascending document frequency.
-    private func conjunctionTerms(_ words: [CountedTerm], _ view: RecallView, share: Double) -> [CountedTerm] {
+    private func conjunctionTerms(_ words: [CountedTerm], _ view: RecallView, selectivity: Double) -> [CountedTerm] {
         let total = Double(view.directory.count)
-        var expectedRows = total * share
+        var expectedRows = total * selectivity
         let tooCommon = words.prefix { word in
             expectedRows *= Double(word.rows) / total
             return expectedRows > Double(Bounds.pool / 2)
