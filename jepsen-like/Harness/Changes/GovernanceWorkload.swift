@@ -86,7 +86,7 @@ public struct GovernanceWorkload: Workload {
         }
         guard let id = response.flatMap(id) else { return nil }
         let proposal: JSONValue = ["pending": id, "name": .string(name)]
-        bed.remember("proposals", proposal)
+        bed.record("proposals", proposal)
         return proposal
     }
 
@@ -111,7 +111,7 @@ public struct GovernanceWorkload: Workload {
         }
         if let memory = response["memory_id"] {
             let approved = proposal.adding("memory", memory)
-            worker.bed.remember("approved", approved)
+            worker.bed.record("approved", approved)
             await getMemory(of: approved, &worker)
         }
         await send("approve", on: proposal, &worker)
@@ -146,7 +146,7 @@ public struct GovernanceWorkload: Workload {
         await worker.listMemories("list-approved", below: root)
         // An external cluster may keep no history.
         let fewestVersions = worker.bed.mneme == nil ? 1 : 0
-        for approved in worker.bed.remembered("approved") {
+        for approved in worker.bed.recorded("approved") {
             await Self.getMemory(of: approved, &worker)
             let target = "/api/v2/memories/\(approved["memory"]?.stringValue ?? "")/history"
             let input: JSONValue = ["pending": approved["pending"] ?? .null]

@@ -18,7 +18,7 @@ enum LinkChanges {
     }
 
     static func finish(_ worker: inout Worker) async {
-        for pair in worker.bed.remembered("links") { await read(pair, at: "source_id", &worker) }
+        for pair in worker.bed.recorded("links") { await read(pair, at: "source_id", &worker) }
     }
 
     /// Returns the links in a response, in the form that `LinkChecker` compares.
@@ -40,7 +40,7 @@ enum LinkChanges {
         ]
         let name = [source, target].compactMap { $0["name"]?.stringValue }.joined(separator: " to ")
         let pair: JSONValue = ["link": link, "name": .string(name)]
-        bed.remember("links", pair)
+        bed.record("links", pair)
         return pair
     }
 

@@ -78,7 +78,7 @@ public struct MemoryWorkload: Workload {
         }
         guard let id = response?["id"] else { return }
         let memory = promised.adding("id", id).adding("name", .string(name))
-        for kind in [pool, "memories"] { worker.bed.remember(kind, memory) }
+        for kind in [pool, "memories"] { worker.bed.record(kind, memory) }
         await get(memory, &worker)
     }
 
@@ -133,7 +133,7 @@ public struct MemoryWorkload: Workload {
         let response = await worker.change(
             "update", key: note["name"]?.stringValue, body.adding("id", note["id"]).adding("word", word),
             .with("PUT", target(note), body), summarize: MemoryFields.shown(_:))
-        if response != nil { worker.bed.remember("notes", note.adding("word", word)) }
+        if response != nil { worker.bed.record("notes", note.adding("word", word)) }
         await get(note, &worker)
     }
 
@@ -206,7 +206,7 @@ public struct MemoryWorkload: Workload {
     public func finish(_ worker: inout Worker) async {
         let root = Self.root(worker.bed)
         await worker.listMemories("list", below: root)
-        for memory in worker.bed.remembered("memories") { await Self.get(memory, &worker) }
+        for memory in worker.bed.recorded("memories") { await Self.get(memory, &worker) }
         await LinkChanges.finish(&worker)
         for note in worker.bed.sample(of: "notes") { await Self.find(note, &worker) }
         for (position, corner) in worker.bed.sample(of: "corners").enumerated() {

@@ -11,7 +11,7 @@ enum PolicyChanges {
         let number = bed.uniqueNumber()
         let recent = worker.rng.chance(1, of: 4) ? nil : bed.recent(kind, among: 3, &worker.rng)?.stringValue
         let namespace = recent ?? "\(root(bed))/\(number)"
-        if recent == nil { bed.remember(kind, .string(namespace)) }
+        if recent == nil { bed.record(kind, .string(namespace)) }
         let current = await get(namespace, &worker)
         if current?.isNull == false, worker.rng.chance(2, of: 5) {
             let request = bed.access.request(ClientRequest(method: "DELETE", target: target(namespace)), by: "keeper")
@@ -29,7 +29,7 @@ enum PolicyChanges {
     }
 
     static func finish(_ worker: inout Worker) async {
-        for namespace in worker.bed.remembered(kind).compactMap(\.stringValue) { await get(namespace, &worker) }
+        for namespace in worker.bed.recorded(kind).compactMap(\.stringValue) { await get(namespace, &worker) }
         await worker.listProposals("list-held", below: root(worker.bed))
         await worker.listMemories("list-tried", below: root(worker.bed))
     }

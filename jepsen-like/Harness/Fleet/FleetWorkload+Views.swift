@@ -6,8 +6,8 @@ extension FleetWorkload {
     enum View: CaseIterable { case list, search, counts, byID, narrowList, narrowByID }
 
     static func look(_ view: View, _ worker: inout Worker) async {
-        let kept = worker.bed.remembered("kept")
-        guard let narrow = IssuedKey(worker.bed.remembered("narrow").first) else { return }
+        let kept = worker.bed.recorded("kept")
+        guard let narrow = IssuedKey(worker.bed.recorded("narrow").first) else { return }
         let isGranted = { (memory: JSONValue) in memory["namespace"]?.stringValue?.hasPrefix(narrowSubtree) == true }
         let get = { (target: String) in ClientRequest(method: "GET", target: target) }
         let path = { (memory: JSONValue) in "\(memories)/\(memory["id"]?.stringValue ?? "")" }

@@ -21,7 +21,7 @@ extension FleetWorkload {
     static func useRegister(_ worker: inout Worker) async {
         guard let register = worker.bed.recent("registers", among: registersAtOnce, &worker.rng) else { return }
         switch Int.random(in: 0..<usesPerRegister, using: &worker.rng) {
-        case 0: if let new = await store(&worker) { worker.bed.remember("registers", new) }
+        case 0: if let new = await store(&worker) { worker.bed.record("registers", new) }
         case 1..<50: await read(register, &worker)
         case 50..<90: await write(register, &worker)
         case 90..<110: await compareAndSet(register, expecting: await read(register, &worker), &worker)
@@ -37,7 +37,7 @@ extension FleetWorkload {
     @discardableResult
     static func read(_ register: JSONValue, _ worker: inout Worker) async -> JSONValue? {
         let kind = "states of \(id(register))"
-        let least = worker.bed.remembered(kind).compactMap { $0["version"]?.integerValue }.max() ?? 0
+        let least = worker.bed.recorded(kind).compactMap { $0["version"]?.integerValue }.max() ?? 0
         let promise: JSONValue = ["promise": "versions rise", "least": ["version": .integer(Int64(least))]]
         let request = ClientRequest(method: "GET", target: "\(memories)/\(id(register))")
         let result = await worker.perform("read", key: id(register), promise) {
@@ -49,7 +49,7 @@ extension FleetWorkload {
             return .ok(state, version: version, index: index)
         }
         guard case .ok(let state, _?, _) = result else { return nil }
-        worker.bed.remember(kind, state)
+        worker.bed.record(kind, state)
         return state
     }
 

@@ -58,13 +58,13 @@ public struct FleetWorkload: Workload {
                 var memory = memory("\(namespace) \(number)", "lantern", in: namespace)
                 memory["tags"] = ["kept"]
                 memory["id"] = try await root.document("POST", memories, body: memory)["id"]
-                bed.remember("kept", .object(memory))
+                bed.record("kept", .object(memory))
             }
         }
         for namespace in namespaces {
             var register = memory("first", initialContent, in: namespace)
             register["id"] = try await root.document("POST", memories, body: register)["id"]
-            bed.remember("registers", .object(register))
+            bed.record("registers", .object(register))
         }
     }
 
@@ -75,7 +75,7 @@ public struct FleetWorkload: Workload {
         let result = await MnemeDatabase.send(
             administrator.request("POST", IssuedKey.path, body), on: NodeConnection(bed.database.endpoint(of: 0)))
         guard case .ok(let key, _, _) = result else { throw HarnessError("cannot create the narrow key: \(result)") }
-        bed.remember("narrow", key)
+        bed.record("narrow", key)
     }
 
     // MARK: Operations
@@ -91,7 +91,7 @@ public struct FleetWorkload: Workload {
     }
 
     public func finish(_ worker: inout Worker) async {
-        for register in worker.bed.remembered("registers").suffix(24) { await Self.read(register, &worker) }
+        for register in worker.bed.recorded("registers").suffix(24) { await Self.read(register, &worker) }
         for view in View.allCases { await Self.look(view, &worker) }
     }
 

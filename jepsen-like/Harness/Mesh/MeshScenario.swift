@@ -80,7 +80,7 @@ struct MeshScenario {
     private mutating func linkMemories() async throws(End) {
         let source = try await store("memory", word("n"), word("c"))
         let target = try await store("target", word("n"), word("c"))
-        worker.bed.remember("link", .string(subject))
+        worker.bed.record("link", .string(subject))
         let relation = worker.rng.pick(["related_to", "supersedes", "derived_from"])
         var body: JSONObject = JSONObject([
             ("source_id", .string(source)), ("target_id", .string(target)), ("relation", .string(relation)),
@@ -100,7 +100,7 @@ struct MeshScenario {
     }
 
     private mutating func decideRequest() async throws(End) {
-        worker.bed.remember("standard", .string(subject))
+        worker.bed.record("standard", .string(subject))
         let policy: JSONValue = ["governance": ["write": "approve", "approver": "human"]]
         _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(subject)/standard", policy))
         let (name, content) = (word("n"), word("c"))
@@ -130,7 +130,7 @@ struct MeshScenario {
     }
 
     private mutating func setStandard() async throws(End) {
-        worker.bed.remember("standard", .string(subject))
+        worker.bed.record("standard", .string(subject))
         let target = "/api/v1/namespaces/\(subject)/standard"
         for _ in 0..<Int.random(in: 1...2, using: &worker.rng) {
             _ = try await change("govern", "standard", to: "set", .post(target, ["governance": ["write": "any"]]))
@@ -140,7 +140,7 @@ struct MeshScenario {
     }
 
     private mutating func nameEntity() async throws(End) {
-        worker.bed.remember("names", .string(subject))
+        worker.bed.record("names", .string(subject))
         var names: [String] = []
         for number in 0..<Int.random(in: 1...3, using: &worker.rng) {
             names.append("\(subject)-\(number)")

@@ -60,7 +60,7 @@ public struct MeshWorkload: Workload {
     }
 
     private static func readStores(_ mesh: StoreMesh, _ bed: TestBed) async -> [String: [String: String]] {
-        func known(_ kind: String) -> [String] { bed.remembered(kind).compactMap(\.stringValue) }
+        func known(_ kind: String) -> [String] { bed.recorded(kind).compactMap(\.stringValue) }
         var found: [String: [String: String]] = [:]
         for (storeIndex, name) in StoreMesh.names.enumerated() {
             if StoreMesh.legacyIndices.contains(storeIndex) {

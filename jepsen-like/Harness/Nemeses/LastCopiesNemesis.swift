@@ -78,7 +78,7 @@ public struct LastCopiesNemesis: Nemesis {
             Targets.running(bed).count == mneme.nodes.count
         else { return nil }
         try await mneme.waitUntilAllSettled(within: .seconds(120))
-        let witnessLeads = provenMin == 2 ? bed.remembered(name).count % 2 == 1 : rng.chance(1, of: 2)
+        let witnessLeads = provenMin == 2 ? bed.recorded(name).count % 2 == 1 : rng.chance(1, of: 2)
         guard let leader = await mneme.leader(),
             let roles = CopyRoles(count: mneme.nodes.count, leader: leader, witnessLeads: witnessLeads, &rng)
         else { return nil }
@@ -115,7 +115,7 @@ public struct LastCopiesNemesis: Nemesis {
             if isDamaged { evidence.append(("refused_to_start", .bool(try await mneme.repair(roles.witness)))) }
             try await mneme.waitUntilAllSettled(within: .seconds(60))
             guard !harm.isEmpty, elected != nil || isDamaged else { return nil }
-            bed.remember(name, detail)
+            bed.record(name, detail)
             return JSONValue.object(JSONObject(evidence)).adding("elected", elected.map { .string($0.node) })
         }
     }

@@ -83,11 +83,11 @@ public final class TestBed: Sendable {
     }
 
     /// Shares a value with the other clients under the given kind.
-    public func remember(_ kind: String, _ value: JSONValue) {
+    public func record(_ kind: String, _ value: JSONValue) {
         sharedValues.withLock { $0[kind, default: []].append(value) }
     }
     /// Returns all shared values of a kind, oldest first.
-    public func remembered(_ kind: String) -> [JSONValue] { sharedValues.withLock { $0[kind] ?? [] } }
+    public func recorded(_ kind: String) -> [JSONValue] { sharedValues.withLock { $0[kind] ?? [] } }
     /// Returns a random one of the last `among` values of a kind, or nil if there is none yet.
     public func recent(_ kind: String, among: Int, _ rng: inout SplitMix64) -> JSONValue? {
         sharedValues.withLock { made in
@@ -99,7 +99,7 @@ public final class TestBed: Sendable {
 
     /// Returns up to 60 values from the whole run, because a node may lack data from before a snapshot that it
     /// installed.
-    func sample(of kind: String) -> [JSONValue] { Self.sample(remembered(kind)) }
+    func sample(of kind: String) -> [JSONValue] { Self.sample(recorded(kind)) }
 
     static func sample(_ values: [JSONValue]) -> [JSONValue] {
         let older = values.dropLast(20)

@@ -58,7 +58,7 @@ public struct ApprovalsWorkload: Workload {
             "ttl_secs": .integer(ttlSeconds),
         ]
         guard let pending = await worker.writeStep("ask", .post(memories, body))?["pending_id"] else { return }
-        worker.bed.remember("asked", ["pending": pending, "at": .integer(UnixSeconds.now)])
+        worker.bed.record("asked", ["pending": pending, "at": .integer(UnixSeconds.now)])
     }
 
     private static func approveStore(_ worker: inout Worker) async {

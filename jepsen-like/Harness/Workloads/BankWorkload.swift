@@ -34,7 +34,7 @@ public struct BankWorkload: Workload {
         guard case .ok(let body, _, _) = result, let id = body["id"] else {
             throw HarnessError("cannot create the accounts: \(result)")
         }
-        bed.remember("bank", id)
+        bed.record("bank", id)
     }
 
     public func step(_ worker: inout Worker) async {
@@ -67,7 +67,7 @@ public struct BankWorkload: Workload {
                 let written = await sender.sendUntilKnown(Self.request(.object(sent), sender.bed), from: nodeIndex)
                 if case .ok(_, let made?, _) = written {
                     sent["answer"] = .integer(Int64(made))
-                    sender.bed.remember("sent", .object(sent))
+                    sender.bed.record("sent", .object(sent))
                 }
                 if case .mismatch = written { continue }
                 return written
@@ -96,7 +96,7 @@ public struct BankWorkload: Workload {
     }
 
     private static func target(_ bed: TestBed) -> String {
-        "/api/v1/memories/\(bed.remembered("bank").first?.stringValue ?? "nobody")"
+        "/api/v1/memories/\(bed.recorded("bank").first?.stringValue ?? "nobody")"
     }
 
     /// Reads the balances. A successful result includes the version of the memory that holds them.

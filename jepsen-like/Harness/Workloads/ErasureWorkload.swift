@@ -19,7 +19,7 @@ public struct ErasureWorkload: Workload {
     public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
-        bed.remember("position", try await MnemeDatabase.awaitChangeStream(bed))
+        bed.record("position", try await MnemeDatabase.awaitChangeStream(bed))
     }
 
     public func step(_ worker: inout Worker) async {
@@ -31,11 +31,11 @@ public struct ErasureWorkload: Workload {
     public func finish(_ worker: inout Worker) async {
         let bed = worker.bed
         let deadline = ContinuousClock.now + Self.completionTimeout
-        for secret in bed.remembered("erased").suffix(Self.finalReads.erased).map(Secret.init) {
+        for secret in bed.recorded("erased").suffix(Self.finalReads.erased).map(Secret.init) {
             if worker.number == 0 { await secret.searchFilesWhenComplete(&worker) { .now > deadline } }
             await secret.look(&worker)
         }
-        for kept in bed.remembered("kept").shuffled(using: &worker.rng).prefix(Self.finalReads.kept) {
+        for kept in bed.recorded("kept").shuffled(using: &worker.rng).prefix(Self.finalReads.kept) {
             await Self.verify(kept, &worker)
         }
         guard worker.number == 0, let mneme = bed.mneme else { return }
@@ -53,12 +53,12 @@ public struct ErasureWorkload: Workload {
         await storeBystander(in: secret.namespace, &worker)
         // These show that each way of looking can find the text.
         await secret.look(&worker)
-        if worker.bed.remembered("erased").count < 3 { await secret.searchFiles(&worker) }
+        if worker.bed.recorded("erased").count < 3 { await secret.searchFiles(&worker) }
         if worker.rng.chance(1, of: 3) {
             await worker.writeStep("delete", ClientRequest(method: "DELETE", target: secret.target))
         }
         guard await secret.erase(&worker) else { return }
-        worker.bed.remember("erased", secret.json)
+        worker.bed.record("erased", secret.json)
         worker.move()
         await secret.look(&worker)
         await secret.searchFilesWhenComplete(&worker) { [bed = worker.bed] in bed.isStoppingClients }
@@ -73,7 +73,7 @@ public struct ErasureWorkload: Workload {
         guard let id = await worker.writeStep("store", .post("/api/v1/memories", body))?["id"]?.stringValue,
             await worker.writeStep("update", .with("PUT", "/api/v1/memories/\(id)", ["content": second])) != nil
         else { return }
-        worker.bed.remember("kept", ["id": .string(id), "texts": [second, first]])
+        worker.bed.record("kept", ["id": .string(id), "texts": [second, first]])
     }
 
     private static func verify(_ kept: JSONValue, _ worker: inout Worker) async {

@@ -24,7 +24,7 @@ public struct ExpiryWorkload: Workload {
             {
                 await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
             }
-            if case .ok(let body, _, _) = result, let id = body["id"] { worker.bed.remember("mortals", id) }
+            if case .ok(let body, _, _) = result, let id = body["id"] { worker.bed.record("mortals", id) }
             return
         }
         await Self.checkVisibility(id, &worker)
@@ -43,7 +43,7 @@ public struct ExpiryWorkload: Workload {
 
     public func finish(_ worker: inout Worker) async {
         // The oldest memories expired long ago, and the newest may still be live.
-        let ids = worker.bed.remembered("mortals")
+        let ids = worker.bed.recorded("mortals")
         for id in ids.prefix(15) + ids.suffix(15) { await Self.checkVisibility(id, &worker) }
     }
 

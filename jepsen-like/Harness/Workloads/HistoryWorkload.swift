@@ -45,7 +45,7 @@ public struct HistoryWorkload: Workload {
     }
 
     public func finish(_ worker: inout Worker) async {
-        let memories = worker.bed.remembered("memories").shuffled(using: &worker.rng)
+        let memories = worker.bed.recorded("memories").shuffled(using: &worker.rng)
         for memory in memories.prefix(Self.finalReadsMax) { await Self.readHistory(of: memory, &worker) }
     }
 
@@ -55,7 +55,7 @@ public struct HistoryWorkload: Workload {
         let body: JSONValue = ["title": .string(title), "content": text, "namespace": "drafts"]
         guard let id = await change("write", title, ["text": text], .post("/api/v1/memories", body), &worker)?["id"]
         else { return }
-        worker.bed.remember("memories", ["id": id, "title": .string(title)])
+        worker.bed.record("memories", ["id": id, "title": .string(title)])
     }
 
     /// Sends a write, and shares the version that it created as a target for reverts.
@@ -69,7 +69,7 @@ public struct HistoryWorkload: Workload {
             function, key: title, input.adding("agent", .string(agent)), summarize: { $0["content"] ?? .null }
         ) { await MnemeDatabase.send(request.by(agent), on: $0) }
         guard case .ok(let body, _, let index) = result else { return nil }
-        if function == "write" { worker.bed.remember(title, input.adding("version", .number(index))) }
+        if function == "write" { worker.bed.record(title, input.adding("version", .number(index))) }
         return body
     }
 

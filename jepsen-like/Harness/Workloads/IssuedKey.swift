@@ -18,7 +18,7 @@ struct IssuedKey {
         self.secret = secret
     }
 
-    static func administrator(of bed: TestBed) -> IssuedKey? { IssuedKey(bed.remembered(kind).first) }
+    static func administrator(of bed: TestBed) -> IssuedKey? { IssuedKey(bed.recorded(kind).first) }
 
     static func createAdministrator(_ bed: TestBed) async throws(HarnessError) {
         let body: JSONValue = ["agent_id": "harness", "gradually": true, "grants": [grant("admin", "**")]]
@@ -26,7 +26,7 @@ struct IssuedKey {
         guard case .ok(let key, _, _) = result else {
             throw HarnessError("cannot create the administrator key: \(result)")
         }
-        bed.remember(kind, key)
+        bed.record(kind, key)
     }
 
     static func grant(_ role: String, _ pattern: String) -> JSONValue {

@@ -29,7 +29,7 @@ public struct KeysWorkload: Workload {
         let ending = rotates ? root.request("POST", path + "/rotate") : root.request("DELETE", path)
         guard let result = await worker.expect(rotates ? 201 : 200, "allowed", ending) else { return }
         await Self.use(key, isValid: false, &worker)
-        worker.bed.remember(Self.revokedKind, ["id": .string(key.id), "secret": .string(key.secret)])
+        worker.bed.record(Self.revokedKind, ["id": .string(key.id), "secret": .string(key.secret)])
         guard let next = IssuedKey(result) else { return }
         await Self.use(next, isValid: true, &worker)
         await worker.expect(200, "allowed", root.request("DELETE", "\(IssuedKey.path)/\(next.id)"))

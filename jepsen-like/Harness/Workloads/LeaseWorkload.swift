@@ -16,7 +16,7 @@ public struct LeaseWorkload: Workload {
     public init() {}
     public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
-        bed.remember("start", try await MnemeDatabase.awaitChangeStream(bed))
+        bed.record("start", try await MnemeDatabase.awaitChangeStream(bed))
     }
 
     public func step(_ worker: inout Worker) async {
@@ -62,7 +62,7 @@ public struct LeaseWorkload: Workload {
         let last = JSONValue.string("last \(worker.number)")
         let request = ClientRequest.post("/api/v1/memories", ["title": last, "content": "end", "namespace": "guarded"])
         guard await worker.writeStep("close", request) != nil else { return }
-        let start = worker.bed.remembered("start").first?.stringValue
+        let start = worker.bed.recorded("start").first?.stringValue
         await worker.perform("final") { connection in
             let result = await WatchStream.read("guarded", after: start, from: connection.endpoint, for: .seconds(20)) {
                 $0.last?["title"] == last

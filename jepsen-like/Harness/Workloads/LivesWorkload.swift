@@ -103,7 +103,7 @@ public struct LivesWorkload: Workload {
         else { return }
         let seen = shown(body)
         guard seen["there"] == true, tracked["etag"] == nil || seen["end"] != tracked["end"] else { return }
-        worker.bed.remember(
+        worker.bed.record(
             kind,
             [
                 "id": id, "word": tracked["word"] ?? .null, "end": seen["end"] ?? .null,

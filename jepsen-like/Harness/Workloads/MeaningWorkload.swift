@@ -52,7 +52,7 @@ public struct MeaningWorkload: Workload {
             await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
         }
         if case .ok(let body, _, _) = result, let id = body["id"] {
-            worker.bed.remember("told", ["id": id, "text": .string(text.embeddedText)])
+            worker.bed.record("told", ["id": id, "text": .string(text.embeddedText)])
         }
     }
 
@@ -74,13 +74,13 @@ public struct MeaningWorkload: Workload {
             await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
         guard !isKnown, case .ok(let body, _, _) = result, ids(body).arrayValue?.contains(id) == true else { return }
-        worker.bed.remember("found", memory)
+        worker.bed.record("found", memory)
     }
 
     /// Recalls both old and new memories, because a node may lack only the vectors from before a snapshot that it
     /// installed.
     public func finish(_ worker: inout Worker) async {
-        let found = worker.bed.remembered("found")
+        let found = worker.bed.recorded("found")
         let distance = max(1, found.count / Self.finalQueryCount)
         for position in stride(from: 0, to: found.count, by: distance) {
             await Self.recall(found[position], isKnown: true, &worker)

@@ -27,7 +27,7 @@ public struct PoliciesWorkload: Workload {
             guard case .ok(let body, _, _) = made, let id = body["id"] else {
                 throw HarnessError("the rules could not be stored: \(made)")
             }
-            bed.remember("rules", id)
+            bed.record("rules", id)
             var standard = Self.policy.objectValue ?? JSONObject()
             standard["id"] = id
             let set = await MnemeDatabase.send(
@@ -54,7 +54,7 @@ public struct PoliciesWorkload: Workload {
             await worker.writeStep(
                 "say-again", .post(Self.memories, Self.rules(of: Self.namespaces[1], "said again, \(number)")))
         case 9:
-            let id = worker.bed.remembered("rules").last?.stringValue ?? ""
+            let id = worker.bed.recorded("rules").last?.stringValue ?? ""
             let request = ClientRequest.with(
                 "PUT", "\(Self.memories)/\(id)", ["metadata": ["mood": .integer(Int64(number))]])
             await worker.writeStep("change-rules", request)

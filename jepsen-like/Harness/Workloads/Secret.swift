@@ -29,7 +29,7 @@ struct Secret {
         let letters = Array("bcdfghjkmpqtvwxz")
         let words = (0..<3).map { _ in String((0..<16).map { _ in worker.rng.pick(letters) }) }
         let namespace = "vault-\(worker.bed.uniqueNumber())"
-        let position = worker.bed.remembered("position").last?.stringValue ?? ""
+        let position = worker.bed.recorded("position").last?.stringValue ?? ""
         func send(_ function: String, _ request: ClientRequest) async -> String? {
             let result = await worker.perform(function, key: namespace, summarize: { $0["id"] ?? .null }) {
                 await MnemeDatabase.send(request, on: $0)
@@ -89,7 +89,7 @@ struct Secret {
         }
         // Later secrets start from here, so that their watches have little to skip.
         guard erasure == nil, case .ok(let body, _, _) = result, let reached = body["position"] else { return }
-        worker.bed.remember("position", reached)
+        worker.bed.record("position", reached)
     }
 
     private func markers(in response: JSONValue) -> JSONValue {

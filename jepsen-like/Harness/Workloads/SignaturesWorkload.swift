@@ -49,7 +49,7 @@ public struct SignaturesWorkload: Workload {
         let change = worker.rng.pick(changes)
         guard await worker.expect(200, "allowed", key.request("PUT", path, change)) != nil else { return }
         await worker.expect(200, "changed", key.request("GET", path)) { $0["attested"] }
-        worker.bed.remember("changed", .string(path))
+        worker.bed.record("changed", .string(path))
         let policy: JSONValue = ["namespace": .string(agent), "governance": ["write": "any", "attested": true]]
         guard await worker.expect(201, "allowed", key.request("POST", "/api/v1/namespaces", policy)) != nil else {
             return

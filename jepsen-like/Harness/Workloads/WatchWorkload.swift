@@ -25,7 +25,7 @@ public struct WatchWorkload: Workload {
         let position = try await MnemeDatabase.awaitChangeStream(bed)
         for (number, pattern) in Self.permanentPatterns.enumerated() {
             let name = number == 0 ? WatchChecker.completeWatcher : "subtree"
-            bed.remember("watcher \(number)", Self.watcher(name, pattern).adding("after", position))
+            bed.record("watcher \(number)", Self.watcher(name, pattern).adding("after", position))
         }
     }
 
@@ -67,7 +67,7 @@ public struct WatchWorkload: Workload {
 
     /// Returns the client's current watcher, with the position that it has reached as `after`.
     private static func watcher(of worker: Worker) -> JSONValue? {
-        worker.bed.remembered("watcher \(worker.number)").last
+        worker.bed.recorded("watcher \(worker.number)").last
     }
 
     private static func follow(
@@ -79,13 +79,13 @@ public struct WatchWorkload: Workload {
             await WatchStream.read(pattern, after: after, from: $0.endpoint, for: time, until: isEnough)
         }
         guard case .ok(let body, _, _) = result else { return }
-        worker.bed.remember("watcher \(worker.number)", watcher.adding("after", body["position"]))
+        worker.bed.record("watcher \(worker.number)", watcher.adding("after", body["position"]))
     }
 
     private static func restart(_ worker: inout Worker) async {
         if worker.rng.chance(2, of: 3) { return await list(&worker) }
         let pattern = worker.rng.pick(permanentPatterns + ["team"])
-        worker.bed.remember("watcher \(worker.number)", watcher("w\(worker.bed.uniqueNumber())", pattern))
+        worker.bed.record("watcher \(worker.number)", watcher("w\(worker.bed.uniqueNumber())", pattern))
     }
 
     /// Lists a namespace, and replaces the client's watcher with one that follows from there.
@@ -101,7 +101,7 @@ public struct WatchWorkload: Workload {
             if rows.count < listLimit { position = response.header("X-Mneme-Position") }
             return .ok(.array(rows.compactMap { $0["title"] }), version: nil, index: MnemeDatabase.index(response))
         }
-        if let position { worker.bed.remember("watcher \(worker.number)", watcher.adding("after", .string(position))) }
+        if let position { worker.bed.record("watcher \(worker.number)", watcher.adding("after", .string(position))) }
     }
 
     // MARK: Writers
@@ -137,6 +137,6 @@ public struct WatchWorkload: Workload {
             await MnemeDatabase.send(request.by(agent), on: $0)
         }
         guard known == nil, case .ok(let body, _, _) = result, let id = body["id"] else { return }
-        worker.bed.remember("memories", ["id": id, "namespace": .string(namespace)])
+        worker.bed.record("memories", ["id": id, "namespace": .string(namespace)])
     }
 }
