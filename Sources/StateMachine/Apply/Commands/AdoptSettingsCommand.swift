@@ -103,4 +103,30 @@ extension ApplyContext {
         case .model(nil, nil): _ = try ModelChoiceCommand.clear.apply(in: self)
         }
     }
+
+    /// Takes a newer map. A restored cluster may learn only now of a move that its former cluster made, and then hides
+    /// the rows that it no longer owns. So does a former cluster that is taken back after its successor has made one.
+    func adopt(_ map: FleetMap, into fleet: inout FleetState) throws(StoreError) {
+        let old = fleet
+        fleet.map = map
+        guard meta.has(.historyFixes) else { return }
+        let wasReplaced = old.recovery.replacedVersion > old.settingsVersion
+        let hasMissedMove = old.epoch != fleet.epoch && (wasReplaced || old.move == nil)
+        // Equal epochs prove nothing, because a restored root may have used a move's number again.
+        guard hasMissedMove || old.move?.number == map.version || map.takesSubtree(from: old.shardName, in: old.map)
+        else { return }
+        (fleet.move, fleet.hasStrayRows, fleet.lastStrayItem) = (nil, true, nil)
+        if [.sealed, .released].contains(old.move?.phase) { try keepStrayRows(of: &fleet) }
+        let start = Change.number(index: old.recovery.takenInIndex)
+        let isTrimmed = try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)") > start
+        let written = try rows(Self.writtenNamespacesSQL, [.integer(start)]) { $0.text(0) }
+        if isTrimmed || written.contains(where: { old.owns($0) && !fleet.owns($0) }) {
+            fleet.recovery.keepsStrayRows = true
+        }
+    }
+
+    private static let writtenNamespacesSQL = """
+        SELECT DISTINCT namespace FROM changes WHERE number > ?1 AND namespace NOT NULL
+        AND kind NOT IN (\(ChangeKind.expired.rawValue), \(ChangeKind.recordDeleted.rawValue))
+        """
 }
