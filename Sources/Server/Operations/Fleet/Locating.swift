@@ -13,7 +13,7 @@ struct LocateCall: ShardCall {
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> IDMatches {
         try await operations.barrier(caller.consistency, caller)
         if needsAllMoves == true, let fleet = operations.service.fleet() {
-            if fleet.recovery.mapVersion > 0 { throw .possibleID(on: fleet.shardName) }
+            if fleet.recovery.mayHaveEarlierMoves { throw .possibleID(on: fleet.shardName) }
             let reused = try await operations.read("locate", caller) { (reader) throws(StoreError) in
                 try reader.possiblyReusedShardName()
             }

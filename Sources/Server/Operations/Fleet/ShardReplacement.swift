@@ -165,7 +165,7 @@ extension MemoryOperations {
     /// Learns of a shard that joined after this root's backup. Their maps can be merged only until the next move.
     private func recoverEntry(of name: String, at addresses: [String]) async throws(OperationError) {
         let fleet = try requireFleet()
-        guard fleet.shard(named: name) == nil, fleet.recovery.mapVersion == fleet.map.version,
+        guard fleet.shard(named: name) == nil, fleet.recovery.recoveredMapVersion == fleet.map.version,
             try await readMove(.fleet, { reader throws(StoreError) in try reader.runningMove() }) == nil,
             let cluster = await ask(nodesOf: name, at: addresses, Self.briefDescription).first?.reply
         else { return }

@@ -48,7 +48,7 @@ public struct AdoptSettingsCommand: CommandDefinition {
         for setting in try page.removals(context.database, fleet) + page.settings {
             try adopt(setting.applicable(), into: &fleet, context)
         }
-        if fleet.recovery.takenInIndex == context.index, !fleet.isRoot { fleet.recovery.mapVersion = fleet.epoch }
+        if fleet.recovery.takenInIndex == context.index, !fleet.isRoot { fleet.recovery.takenInEpoch = fleet.epoch }
         if adoptedPages != nil {
             fleet.adoptedPages += 1
             fleet.unfinishedSettings = page.next.name == nil ? nil : page.next
@@ -115,8 +115,11 @@ extension ApplyContext {
         // Equal epochs prove nothing, because a restored root may have used a move's number again.
         guard hasMissedMove || old.move?.number == map.version || map.takesSubtree(from: old.shardName, in: old.map)
         else { return }
-        (fleet.move, fleet.hasStrayRows, fleet.lastStrayItem) = (nil, true, nil)
+        fleet.move = nil
+        fleet.hasStrayRows = true
+        fleet.lastStrayItem = nil
         if [.sealed, .released].contains(old.move?.phase) { try keepStrayRows(of: &fleet) }
+        // No other shard has what this cluster wrote since it was taken in. Trimmed changes may hide such writes.
         let start = Change.number(index: old.recovery.takenInIndex)
         let isTrimmed = try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)") > start
         let written = try rows(Self.writtenNamespacesSQL, [.integer(start)]) { $0.text(0) }

@@ -117,7 +117,8 @@ public enum RecoveryCommand: CommandDefinition {
             guard map.version > fleet.map.version else { break }
             try context.adopt(map, into: &fleet)
             // Every shard must have this map before the next move.
-            (fleet.recovery.mapVersion, fleet.recovery.awaited) = (map.version, fleet.otherShardNames)
+            fleet.recovery.recoveredMapVersion = map.version
+            fleet.recovery.awaited = fleet.otherShardNames
         case .confirm(let shard, let version):
             guard version == fleet.settingsVersion else { return .counted(0) }
             fleet.recovery.awaited.removeAll { $0 == shard }
@@ -131,7 +132,7 @@ public enum RecoveryCommand: CommandDefinition {
         (recovery.takenInIndex, recovery.keepsStrayRows) = (context.index, fleet.recovery.keepsStrayRows)
         (recovery.awaited, recovery.unmerged) = (fleet.otherShardNames, fleet.otherShardNames)
         recovery.upgradedAfterMove = fleet.recovery.upgradedAfterMove
-        recovery.mapVersion = fleet.map.version
+        recovery.recoveredMapVersion = fleet.map.version
         recovery.knownVersion = fleet.settingsVersion
         // The time in microseconds lies above the versions of former roots, including those that no shard has reported.
         let highest = min(max(fleet.settingsVersion, fleet.recovery.replacedVersion), 1 << 62)
