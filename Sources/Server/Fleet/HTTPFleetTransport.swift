@@ -20,6 +20,8 @@ public final class HTTPFleetTransport: FleetTransport {
         self.loops = loops
     }
 
+    /// Tries the shard's nodes, the healthiest first, until one responds or the request's time is up. A request that is
+    /// not repeatable ends with the first attempt that may have taken effect.
     public func send(
         _ request: ShardRequest, to destination: String, at addresses: [String]
     ) async throws(ShardFailure) -> ShardResponse {
@@ -30,26 +32,30 @@ public final class HTTPFleetTransport: FleetTransport {
         defer { pool.leave(lane) }
         let start = ContinuousClock.now
         let deadline = start + .milliseconds(request.timeoutMilliseconds)
-        let patienceEnd = request.downMillisecondsMax.map { start + .milliseconds($0) } ?? deadline
-        var (candidates, causes, wasSent) = (addresses, [String](), false)
+        // Until then, a repeatable request waits for a shard whose nodes are all down, as they are during an election.
+        let downDeadline = request.downMillisecondsMax.map { start + .milliseconds($0) } ?? deadline
+        var candidates = addresses
+        var causes: [String] = []
+        var wasSent = false
         while let address = health.best(of: candidates) {
-            let shouldLeave = { [health, candidates] in
-                request.isRepeatable && health.isDown(address)
-                    && (patienceEnd <= .now || !candidates.allSatisfy(health.isDown))
+            let shouldAbandon: () -> Bool = { [health, candidates] in
+                guard request.isRepeatable, health.isDown(address) else { return false }
+                return downDeadline <= .now || !candidates.allSatisfy(health.isDown)
             }
-            if shouldLeave(), patienceEnd <= .now {
+            // If the best candidate is down, all are.
+            if shouldAbandon(), downDeadline <= .now {
                 causes = candidates.map { "\($0): it does not answer, or has no leader" }
                 break
             }
             do {
-                let response = try await attempt(request, to: address, until: deadline, unless: shouldLeave)
+                let response = try await attempt(request, to: address, until: deadline, unless: shouldAbandon)
                 if response.header(ShardResponse.wrongNodeHeader) == nil { return response }
                 causes.append("\(address): it belongs to another shard or fleet")
             } catch {
                 causes.append("\(address): \(error)")
                 wasSent = wasSent || error.mayHaveTakenEffect
                 if Task.isCancelled || request.client?.hasLeft == true { break }
-                // A node that was left remains a candidate, because it may be up again after an election.
+                // An abandoned node remains a candidate, because it may be up again after an election.
                 if case .timedOut = error, request.isRepeatable, .now < deadline { continue }
             }
             health.noteFailure(of: address)
@@ -61,20 +67,20 @@ public final class HTTPFleetTransport: FleetTransport {
     }
 
     /// Sends a request to one node, and probes that node while it is silent.
-    /// - Parameter shouldLeave: Whether to stop waiting before the deadline.
+    /// - Parameter shouldAbandon: Whether to stop waiting before the deadline.
     private func attempt(
         _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant,
-        unless shouldLeave: () -> Bool
+        unless shouldAbandon: () -> Bool
     ) async throws(ExchangeError) -> ShardResponse {
         let start = ContinuousClock.now
         var nextProbe = request.isPrompt ? Self.promptSilence : Self.pollSilence
         do {
-            return try await send(request, to: address, until: deadline) {
+            return try await roundTrip(request, to: address, until: deadline) {
                 if case let silence = ContinuousClock.now - start, silence >= nextProbe {
                     nextProbe = silence + min(silence, Self.pollSilence)
                     probe(address)
                 }
-                return !shouldLeave()
+                return !shouldAbandon()
             }
         } catch {
             if .now - start >= Self.promptSilence { probe(address) }
@@ -88,14 +94,17 @@ public final class HTTPFleetTransport: FleetTransport {
             let request = ShardRequest(
                 method: "GET", target: "/readyz?allow_busy=true", headers: [], body: [], isRepeatable: true)
             let start = ContinuousClock.now
-            do { return try await send(request, to: address, until: start + timeout) { true }.status == 503 } catch {
+            do {
+                return try await roundTrip(request, to: address, until: start + timeout) { true }.status == 503
+            } catch {
                 health.noteFailure(of: address)
                 return .now - start >= Self.promptSilence
             }
         }
     }
 
-    private func send(
+    /// Uses an idle connection to the node if there is one, and a new one otherwise.
+    private func roundTrip(
         _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant, keepsWaiting: () -> Bool
     ) async throws(ExchangeError) -> ShardResponse {
         func exchange(on connection: HTTPConnection) async throws(ExchangeError) -> ShardResponse {
