@@ -36,16 +36,17 @@ struct RecordsCommand: ParsableCommand {
         func run() async throws {
             let body: JSONValue = ["reads": [name.json]]
             let response = try await client.memoryClient().records("read", body.encoded())
+            // This keeps `results[0].records[0].value` as a string with its JSON text.
             let parsed = try JSONValue.parse(response, verbatim: .init(key: "value", depth: 4))
             guard var record = parsed.firstResult["records"]?.arrayValue?.first?.objectValue else { throw name.missing }
             let value = record["value"]?.stringValue
             guard client.json else { return print(block: Self.line(value ?? record["bytes"]?.stringValue ?? "")) }
             record["value"] = nil
-            print(block: value.map { Self.line(record.text.dropLast() + #","value":"# + $0 + "}") } ?? record.text)
+            print(block: Self.line(objectText(JSONValue.object(record).memberTexts + [("value", value)])))
         }
 
-        /// JSON has line ends only between tokens, where escaping them would make it invalid.
-        private static func line(_ json: some StringProtocol) -> String {
+        /// Puts JSON on one line. It has line ends only between tokens, where escaping them would make it invalid.
+        private static func line(_ json: String) -> String {
             String(decoding: json.utf8.map { $0 < 0x20 ? 0x20 : $0 }, as: UTF8.self)
         }
     }
@@ -71,7 +72,7 @@ struct RecordsCommand: ParsableCommand {
             let step = name.json.adding("op", "put").adding("text", text.map(JSONValue.string))
                 .adding("ttl_secs", ttl.map(JSONValue.double)).adding("if_version", ifVersion.map(JSONValue.count))
                 .adding("if_absent", ifAbsent ? true : nil)
-            let result = try await client.write(step.encoded().dropLast() + Array(#","value":\#(json)}"#.utf8))
+            let result = try await client.write(objectText(step.memberTexts + [("value", json)]))
             print(client.json ? result.text : result["version"]?.text ?? "")
         }
     }
@@ -85,7 +86,7 @@ struct RecordsCommand: ParsableCommand {
 
         func run() async throws {
             let step = name.json.adding("op", "delete").adding("if_version", ifVersion.map(JSONValue.count))
-            let result = try await client.write(step.encoded())
+            let result = try await client.write(step.text)
             guard result["deleted"] == 1 else { throw name.missing }
             print(client.json ? result.text : "deleted")
         }
@@ -155,6 +156,7 @@ struct RecordsCommand: ParsableCommand {
             }
             let prefix = space.labels.joined(separator: "/")
             var reports = subtree ? try await cluster.onEachShard(within: prefix, erase) : [try await erase(cluster)]
+            // A shard that owned the space before a move still has its labels in its audit log.
             for former in reports.last?.document.texts("label_shards") ?? [] where !visited.contains(former) {
                 do {
                     var report = try await erase(cluster.confined(to: former))
@@ -198,15 +200,25 @@ struct RecordsCommand: ParsableCommand {
     }
 }
 
+/// Encodes an object from keys and JSON texts, in the given order, and omits a key without a text. Values and filters
+/// pass through as text, because a `JSONValue` would round their numbers.
+private func objectText(_ members: [(String, String?)]) -> String {
+    var texts: [String] = []
+    for case (let key, let json?) in members { texts.append("\(JSONValue.string(key).text):\(json)") }
+    return "{" + texts.joined(separator: ",") + "}"
+}
+
 extension JSONValue {
+    /// The result of a request's only step or read. A list of spaces has no such wrapper.
     fileprivate var firstResult: JSONValue { self["results"]?.arrayValue?.first ?? self }
+    fileprivate var memberTexts: [(String, String?)] { (objectValue?.members ?? []).map { ($0.key, $0.value.text) } }
 }
 
 extension ClientArguments {
-    fileprivate func write(_ step: [UInt8]) async throws -> JSONValue {
+    fileprivate func write(_ stepJSON: String) async throws -> JSONValue {
         let cluster = try await memoryClient(agentID: try CallerIdentity.agentID(flag: nil))
-        return try JSONValue.parse(await cluster.records("write", Array(#"{"steps":["#.utf8) + step + "]}".utf8))
-            .firstResult
+        let body = objectText([("steps", "[\(stepJSON)]")])
+        return try JSONValue.parse(await cluster.records("write", Array(body.utf8))).firstResult
     }
 
     /// Prints up to `limit` records or spaces, from as many responses as that takes.
@@ -216,12 +228,13 @@ extension ClientArguments {
     ) async throws {
         guard limit > 0 else { throw ValidationError("--limit must be at least 1") }
         let cluster = try await memoryClient()
-        var (rows, cursor) = ([JSONValue](), JSONValue?.none)
+        let route = name == "spaces" ? "spaces" : "read"
+        var rows: [JSONValue] = []
+        var cursor: JSONValue?
         repeat {
             let next = request.adding("limit", .count(limit - rows.count)).adding("cursor", cursor)
-            var read = next.text
-            if let filter { read = #"{"filter":\#(filter),\#(read.dropFirst())"# }
-            let (route, body): (String, String) = name == "spaces" ? (name, read) : ("read", #"{"reads":[\#(read)]}"#)
+            let read = objectText([("filter", filter)] + next.memberTexts)
+            let body = route == "read" ? objectText([("reads", "[\(read)]")]) : read
             let page = try JSONValue.parse(await cluster.records(route, Array(body.utf8))).firstResult
             rows += page[name]?.arrayValue ?? []
             cursor = page["cursor"]?.stringValue.map(JSONValue.string)
