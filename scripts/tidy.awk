@@ -101,6 +101,9 @@ FNR == 1 {
     if (code ~ /(^|[^A-Za-z])precondition\(.*\)[ \t]*$/ && code !~ /"/) report("silent-crash", FNR, "precondition without a message")
     if (code ~ /#(expect|require)\([^{]*&&/) report("joined-assertions", FNR, "write one assertion on a line")
     if (code ~ /(^|[ \t])(let|var) \([A-Za-z0-9_, ]*\) = \(/) report("joined-declarations", FNR, "write one declaration on a line")
+    # A tuple that begins with a capital or has labels is a type, and one after let, var or case is a pattern.
+    if (code ~ /(^|[ \t])\([a-z_$][^():]*,[^():]*\) = \(/ && code !~ /(^|[ \t])(let|var|case) \([^()]*\) = \(/)
+        report("joined-assignments", FNR, "write one assignment on a line")
     # The proof stands directly above, beside, or as the first line of the body.
     if (unproven && raw !~ /^[ \t]*\/\//) report("unchecked", unproven, "@unchecked Sendable and nonisolated(unsafe) need a comment beside them that proves them")
     unproven = code ~ /(@unchecked Sendable|nonisolated\(unsafe\))/ && !commented(raw) ? FNR : 0
