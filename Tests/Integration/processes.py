@@ -38,15 +38,20 @@ def free_port() -> int:
             return port
 
 
-def until(what: str, look: Callable[[], Value | None], seconds: float = 60) -> Value:
-    """Returns the first true result. A failed connection counts as false."""
-    deadline = time.monotonic() + seconds
+def until(
+    what: str, look: Callable[[], Value | None], seconds: float = 60,
+    tolerated: tuple[type[Exception], ...] = (OSError,),
+) -> Value:
+    """Returns the first true result. A tolerated error, by default a failed connection, counts as false."""
+    deadline, failure = time.monotonic() + seconds, ""
     while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
+        try:
             if found := look():
                 return found
+        except tolerated as error:
+            failure = f"\n{error}"
         time.sleep(0.05)
-    raise AssertionError(f"not within {seconds} s: {what}")
+    raise AssertionError(f"not within {seconds} s: {what}{failure}")
 
 
 def request(
@@ -106,12 +111,12 @@ class Sandbox:
 class Process:
     """A program in the background, with its output in a file."""
 
-    def __init__(self, sandbox: Sandbox, *command: str, **variables: str) -> None:
+    def __init__(self, sandbox: Sandbox, *command: str, cwd: str = "", **variables: str) -> None:
         self.sandbox, self.path = sandbox, sandbox.home / f"{Path(command[0]).name}-{next(numbers)}.log"
         with self.path.open("wb") as output:
             self.child = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=sandbox.environment | variables,
-                process_group=0)
+                cwd=cwd or None, process_group=0)
         sandbox.processes.append(self)
 
     def log(self) -> str:

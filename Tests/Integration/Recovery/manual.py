@@ -8,13 +8,21 @@ import random
 import re
 import socket
 import subprocess
+import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import processes  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-Result = TypeVar("Result")
+
+
+def until(what: str, look: Callable[[], Any], seconds: float = 90) -> Any:
+    """A command that fails, and so fails an assertion, is tried again."""
+    return processes.until(what, look, seconds, tolerated=(AssertionError, OSError))
+
 
 # Bash expands each command, and reports it instead of running it. It continues once the test has carried it out.
 REPORTER = r"""
@@ -36,19 +44,6 @@ class Command:
     machine: int  # From the last comment of the form `# On 10.0.0.2`, or 0.
     source: str | None  # The file to which standard input is redirected.
     target: str | None
-
-
-def until(what: str, look: Callable[[], Result], seconds: int = 90) -> Result:
-    """Returns the first true result. A failed assertion or connection counts as false."""
-    deadline, failure = time.monotonic() + seconds, ""
-    while time.monotonic() < deadline:
-        try:
-            if found := look():
-                return found
-        except (AssertionError, OSError) as error:
-            failure = str(error)
-        time.sleep(0.1)
-    raise AssertionError(f"not within {seconds} s: {what}\n{failure}")
 
 
 def passed(text: str) -> None:
