@@ -5,45 +5,34 @@ import os
 import pathlib
 import re
 import shutil
-import socket
-import subprocess
-import tempfile
-import time
+import sys
 import urllib.error
 import urllib.request
 
 from playwright.sync_api import sync_playwright
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-MNEME = os.path.abspath(os.environ.get("MNEME", ROOT / ".build/release/mneme"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import processes
+from processes import ROOT, free_port, until
+
 CACHE = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
 PATIENCE_SECONDS = 60
-
-
-def until(what, find, seconds=PATIENCE_SECONDS):
-    """Returns the first true value of `find`."""
-    deadline = time.monotonic() + seconds
-    while not (found := find()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"never happened: {what}")
-        time.sleep(0.05)
-    return found
 
 
 class Program:
     """A run of `mneme` with a home of its own. It finds the embedding model where the user's nodes do."""
 
     def __init__(self, *arguments, home=None):
-        self.scratch = tempfile.TemporaryDirectory(prefix="mneme-console-")
-        self.home = home or self.scratch.name
-        self.output = pathlib.Path(self.scratch.name, "output")
-        environment = {"PATH": os.environ["PATH"], "HOME": self.home, "XDG_CACHE_HOME": CACHE}
+        self.sandbox = processes.Sandbox()
+        self.home = home or str(self.sandbox.home)
+        self.sandbox.environment = {"PATH": os.environ["PATH"], "HOME": self.home, "XDG_CACHE_HOME": CACHE}
         if "MNEME_MODEL_DIR" in os.environ:
-            environment["MNEME_MODEL_DIR"] = os.environ["MNEME_MODEL_DIR"]
-        with self.output.open("w") as output:
-            self.process = subprocess.Popen(
-                [MNEME, *arguments], cwd=self.scratch.name, env=environment, stdin=subprocess.DEVNULL, stdout=output,
-                stderr=output)
+            self.sandbox.environment["MNEME_MODEL_DIR"] = os.environ["MNEME_MODEL_DIR"]
+        started = self.start(*arguments)
+        self.process, self.output = started.child, started.path
+
+    def start(self, *arguments):
+        return processes.Process(self.sandbox, self.sandbox.mneme, *arguments, cwd=str(self.sandbox.home))
 
     def printed(self, pattern):
         """Waits for the output to match, and returns the first group."""
@@ -58,15 +47,14 @@ class Program:
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-        self.scratch.cleanup()
+        self.sandbox.close()
 
 
 class Node(Program):
-    def __init__(self, *flags):
-        super().__init__("serve", "--port", "0", "--exit-with-parent", *flags)
-        self.key = None
+    key = None
+
+    def start(self, *flags):
+        return processes.Node(self.sandbox, *flags, port=free_port(), models=CACHE)
 
     @property
     def url(self):
@@ -101,9 +89,7 @@ class Node(Program):
 @contextlib.contextmanager
 def cluster():
     """Three nodes that agree on a leader."""
-    with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
-        peers = [f"--peer={place + 1}=127.0.0.1:{held.getsockname()[1]}" for place, held in enumerate(sockets)]
+    peers = [f"--peer={number}=127.0.0.1:{free_port()}" for number in (1, 2, 3)]
     with contextlib.ExitStack() as stack:
         nodes = [stack.enter_context(Node(f"--node-id={number}", "--no-embeddings", *peers)) for number in (1, 2, 3)]
         until("a leader", lambda: all(node.status()["leader_id"] for node in nodes))

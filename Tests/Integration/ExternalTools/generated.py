@@ -10,10 +10,10 @@ from mneme_client.api.memories import get_memory, store_memory, update_memory
 from mneme_client.api.node import get_status
 from mneme_client.api.recall import recall
 from mneme_client.models import MemoryChange, NewMemory, Tier
-from nodes import Nodes
+from nodes import ready_cluster
 
-with Nodes(sys.argv[1], 1) as nodes:
-    client = Client(base_url=nodes.urls[0], httpx_args={"trust_env": False})
+with ready_cluster(sys.argv[1], 1) as cluster:
+    client = Client(base_url=cluster.urls[0], httpx_args={"trust_env": False})
     receipt = store_memory.sync(client=client, body=NewMemory("Deploy day", "We deploy on Mondays", tier=Tier.LONG))
     version = get_memory.sync_detailed(receipt.id, client=client).headers["etag"]
     update_memory.sync(receipt.id, client=client, body=MemoryChange(content="We deploy on Tuesdays"), if_match=version)

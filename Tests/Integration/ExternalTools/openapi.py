@@ -13,9 +13,12 @@ import socket
 import sys
 import threading
 import urllib.parse
+from pathlib import Path
 
 sys.dont_write_bytecode = True
-from nodes import ROOT, Nodes, fetch, free_ports, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from nodes import fetch, ready_cluster
+from processes import ROOT, Node, free_port, until
 
 TYPES = {"string": [str], "integer": [int], "number": [int, float], "boolean": [bool], "array": [list],
          "object": [dict], "null": [type(None)]}
@@ -256,14 +259,15 @@ def node(call):
     assert call("getStatus")["model"]["nodes"]
 
 
-def members(call, nodes):
+def members(call, cluster):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         added = call("addMember", {"address": f"127.0.0.1:{silent.getsockname()[1]}", "learner": True})["id"]
         call("removeMember", id=str(added))
-    port, raft_port = free_ports(2)
-    nodes.start(port, "--join", nodes.urls[0], "--raft-port", str(raft_port), "--learner")
-    until("the learner", lambda: fetch(nodes.urls[3] + "/api/v1/stats")[0] == 200)
-    learner = str(json.loads(fetch(nodes.urls[3] + "/cluster/v1/status")[2])["node_id"])
+    joined = Node(
+        cluster.sandbox, "--join", cluster.urls[0], "--raft-port", str(free_port()), "--learner", port=free_port())
+    until("the learner", lambda: fetch(f"http://{joined.endpoint}/api/v1/stats")[0] == 200)
+    cluster.urls.append(f"http://{joined.endpoint}")
+    learner = str(joined.call("GET", "/cluster/v1/status")["node_id"])
     # The leader refuses with 409 until it has heard that the learner has caught up.
     until("the promotion", lambda: "error" not in call(
         "promoteMember", {"wait_ms": 30000}, expect=(200, 202, 409), id=learner))
@@ -272,13 +276,13 @@ def members(call, nodes):
     call("transferLeadership", {"wait_ms": 30000})
 
 
-def fleet(call, nodes):
+def fleet(call, cluster):
     """Leaves the second shard stopped, so that the changes of keys that follow are 202."""
     assert call("getFleet")["id"] is None
-    call("foundFleet", {"name": "s1", "addresses": nodes.urls})
-    with Nodes(nodes.mneme, 1) as other:
+    call("foundFleet", {"name": "s1", "addresses": cluster.urls})
+    with ready_cluster(cluster.sandbox.mneme, 1) as other:
         call("addShard", {"name": "s2", "addresses": other.urls})
-        with Nodes(nodes.mneme, 1) as spare:
+        with ready_cluster(cluster.sandbox.mneme, 1) as spare:
             call("addShard", {"name": "s3", "addresses": spare.urls})
         call("removeShard", name="s3")
         assert call("getStatus")["shard"]["problem"] is None
@@ -324,14 +328,14 @@ def laid_out(value, indent=""):
 
 def main():
     if sys.argv[2:] == ["--write"]:
-        with Nodes(sys.argv[1], 1) as nodes, open(ROOT + "/docs/openapi.json", "w") as file:
-            return print(laid_out(Caller(nodes.urls).document), file=file)
-    with Nodes(sys.argv[1], 3) as nodes:
-        call = Caller(nodes.urls[:])
+        with ready_cluster(sys.argv[1], 1) as cluster, open(ROOT / "docs/openapi.json", "w") as file:
+            return print(laid_out(Caller(cluster.urls).document), file=file)
+    with ready_cluster(sys.argv[1], 3) as cluster:
+        call = Caller(cluster.urls[:])
         for subject in (memories, approvals, messages, node):
             subject(call)
-        members(call, nodes)
-        fleet(call, nodes)
+        members(call, cluster)
+        fleet(call, cluster)
         keys(call)
     unseen = set(call.operations) - call.succeeded - (call.called & NEVER_SUCCEED)
     faults = sorted(set(call.faults)) + [f"{name} is not called by openapi.py" for name in sorted(unseen)]
