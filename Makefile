@@ -26,10 +26,6 @@ NAMESPACE_PACKAGES := iproute2 nftables
 # ICU is needed only for its licence text, which Foundation's built-in copy lacks. From Debian 13 on, the static
 # libcrypto needs zstd.
 PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev libzstd-dev
-# For clean systems and for containers without an engine. Debian 12 has neither Helm nor Docker Compose 2.
-TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
-# For cross-compiling C. Clang and lld come with Swift, and an arm64 machine already has the libraries.
-ARM64_PACKAGES := qemu-user $(if $(filter aarch64,$(shell uname -m)),,libc6-dev-arm64-cross libgcc-12-dev-arm64-cross)
 
 # The files of a language that `make lint` checks.
 checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found no $(1) files))
@@ -87,6 +83,14 @@ check-all: toolchain ## run the slow tests and a short run of each campaign, for
 
 check-platforms: ## as root: check the last commit on a minimal Debian 13 and on arm64, for a release
 	@$(MAKE) --no-print-directory check-all ARGUMENTS='fresh-machine arm64'
+
+# Short for `make check-all ARGUMENTS='--direct STEP …'`. A new step needs no name here.
+STEP_ALIASES := lint-workflows mcp-clients test-crewai test-neon try-client try-external-model try-index try-monitoring \
+    try-offsite try-openapi try-packages try-recovery try-regions try-rolling try-sign-in try-site try-wheel
+.PHONY: $(STEP_ALIASES)
+$(STEP_ALIASES):
+	@scripts/packages debian python3
+	@scripts/check-all --direct $@ $(ARGUMENTS)
 
 ##@ Build
 
@@ -154,26 +158,12 @@ lint: linters ## run the linters, and check import rules, mutant patches and the
 	NODE_PATH=/usr/share/nodejs eslint --format unix --ext .ts,.js,.cjs --ignore-pattern dist clients/typescript
 	tsc --noEmit --strict --project clients/typescript
 
-lint-workflows: ## check the GitHub workflows with actionlint, which micromamba installs from conda-forge
-	@scripts/packages debian shellcheck
-	@[ -x .build/actionlint/bin/actionlint ] || \
-	    micromamba create --quiet --yes --prefix "$(CURDIR)/.build/actionlint" --override-channels --channel conda-forge actionlint
-	.build/actionlint/bin/actionlint .github/workflows/*.yml
-
-test-neon: ## cross-compile the C kernels for arm64, and compare their NEON and portable results under qemu-user
-	@scripts/packages debian $(ARM64_PACKAGES)
-	@Tests/Integration/Kernels/run
-
 test-python: debug ## run only the tests of the Python package; ARGUMENTS='-k lease' selects some
 	@scripts/python-environment
 	@$(PYTHON_TOOLS)/pytest --quiet clients/python $(ARGUMENTS)
 
 test-typescript: debug ## run only the tests of the TypeScript package; ARGUMENTS=slow runs the slow ones
 	@scripts/test-typescript $(ARGUMENTS)
-
-test-crewai: debug ## test the CrewAI adapter with CrewAI, in a virtual environment of 700 MB
-	@scripts/packages debian python3 python3-venv
-	@scripts/test-crewai $(ARGUMENTS)
 
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)
@@ -184,51 +174,6 @@ mesh: setup ## run all federation tests
 console: build model ## test the console in Chromium, including accessibility; ARGUMENTS=--pictures renews the screenshots
 	@scripts/packages debian python3 python3-venv chromium fonts-inter pngquant
 	@Tests/Integration/Console/run browse.py $(ARGUMENTS)
-
-mcp-clients: build ## call every MCP tool with the official Python client
-	@scripts/packages debian python3 python3-venv
-	@Tests/Integration/MCPSession/official
-
-try-sign-in: build ## install Glewlwyd, and sign in to three nodes with the official Python MCP client
-	@Tests/Integration/SignIn/run
-
-try-client: build ## build and run another package that uses MnemeClient, with and without TLS
-	@scripts/try-client $(RELEASE)
-
-try-openapi: build ## validate docs/openapi.json, generate a client from it and run the client
-	@scripts/packages debian python3 python3-venv
-	@scripts/try-openapi $(RELEASE)
-
-try-offsite: build ## run the manual's recipe for off-site backups with rclone and SeaweedFS from conda-forge
-	@scripts/packages debian python3
-	@python3 -B Tests/Integration/Recovery/offsite.py $(RELEASE)
-
-try-recovery: build ## validate the chart, and run the manual's recipes for Helm and Docker Compose as processes
-	@scripts/packages debian python3 python3-venv
-	@Tests/Integration/Recovery/run $(RELEASE) $(ARGUMENTS)
-
-try-external-model: build ## change three nodes to a model in llama.cpp and back, under writes and a killed leader
-	@scripts/packages debian python3 python3-venv
-	@Tests/Integration/ExternalModel/run $(RELEASE) $(ARGUMENTS)
-
-try-monitoring: build ## test the shipped alerts and dashboard with Prometheus while three nodes are killed in turn
-	@scripts/packages debian python3 prometheus
-	@python3 Tests/Integration/ExternalTools/monitoring.py $(RELEASE)
-
-try-rolling: build ## restart three nodes behind HAProxy while clients write, and check that every write is applied once
-	@scripts/packages debian python3 haproxy
-	@python3 Tests/Integration/ExternalTools/rolling.py $(RELEASE)
-
-try-regions: build ## run 100 000 agents with tokens in two regions that are 150 ms apart; ARGUMENTS='--agents 1000'
-	@scripts/python-environment
-	$(PYTHON_TOOLS)/python Tests/Integration/Fleet/regions.py $(ARGUMENTS)
-
-try-index: index ## install PostgreSQL and pgvector with micromamba, run the shared index's recipe, and kill each part 20 times
-	@scripts/packages debian python3
-	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(RELEASE) model fetch
-	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/vectors.py
-	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/fleet.py
-	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/faults.py --models "$(CURDIR)/.build/test-models" $(ARGUMENTS)
 
 fuzz: fetch ## send a million generated inputs to the decoders, full-text queries and HTTP routes
 	$(BUILD) mneme-sim
@@ -399,15 +344,3 @@ npm-package: ## pack the TypeScript client as dist/mnemedb-VERSION.tgz
 site: ## build the manual as a site with search, in .build/site and as an archive in dist/
 	@scripts/packages debian python3 python3-venv
 	@scripts/site/build
-
-try-site: site ## open the site's files in Chromium, and check its search and its layout
-	@scripts/packages debian chromium
-	@Tests/Integration/Console/run ../Manual/browse_site.py
-
-try-wheel: wheel ## install each wheel, and the last commit with git, and run the README's Python example
-	@scripts/packages debian git
-	@packaging/try/wheel dist
-
-try-packages: packages ## as root: install, upgrade and remove the packages in clean systems; ARGUMENTS=deb selects one
-	@scripts/packages debian $(TRYING_PACKAGES)
-	@packaging/try/run dist $(ARGUMENTS)

@@ -1,6 +1,7 @@
 """The steps of `make check-all`, in the order in which they start. A new campaign adds a line here."""
 
 import enum
+import platform
 from dataclasses import dataclass
 
 
@@ -47,6 +48,8 @@ class Step:
     reads: Reads = Reads.NOTHING_ELSE
     # Whether it runs only when it is named.
     is_optional: bool = False
+    # The command of `--direct`, which builds what it needs and takes its arguments from "$@".
+    direct_command: str | None = None
 
 
 NAMESPACES = Requirement("root and network namespaces", "unshare --net --mount --pid --fork true")
@@ -69,6 +72,14 @@ RELEASE_COMMITS = {"0.2.0": "9b9748a9", "0.3.0": "6da3845d", "0.4.0": "33e81ee9"
 PREVIOUS_RELEASE = list(RELEASE_COMMITS.values())[-1]
 MUTANTS = ("build", "build-mutants")
 RELEASES = ("build", "build-releases")
+MNEME = ".build/release/mneme"
+VENV = "python3 python3-venv"
+WITH_PGVECTOR = "MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-pgvector"
+# For clean systems and for containers without an engine. Debian 12 has neither Helm nor Docker Compose 2.
+TRYING_PACKAGES = "debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml"
+# For cross-compiling C. Clang and lld come with Swift, and an arm64 machine already has the libraries.
+ARM64_PACKAGES = "qemu-user" + (
+    "" if platform.machine() == "aarch64" else " libc6-dev-arm64-cross libgcc-12-dev-arm64-cross")
 
 
 def make(target: str, arguments: str = "") -> str:
@@ -81,6 +92,25 @@ def campaign(
     requires: Requirement | None = None, reads: Reads = Reads.NOTHING_ELSE,
 ) -> Step:
     return Step(target, make(target, arguments), load, builds, requires, reads)
+
+
+def recipe(
+    name: str, *commands: str, target: str = "build", packages: str = "", arguments: str = "", variables: str = "",
+    load: Load = Load.SHARED, builds: tuple[str, ...] = ("build",), requires: Requirement | None = None,
+    reads: Reads = Reads.NOTHING_ELSE,
+) -> Step:
+    """A step that makes `target`, installs the Debian `packages` and runs the commands.
+
+    `arguments`, which replace "$@", and the environment `variables` do not apply under `--direct`.
+    """
+    script = " && ".join([f"scripts/packages debian {packages}", *commands] if packages else commands)
+    command, direct_command = script.replace('"$@"', arguments), script
+    if target:
+        command = f"{make(target)} && {command}"
+        direct_command = f"make --no-print-directory {target} && {direct_command}"
+    if variables:
+        command = f"export {variables} && {command}"
+    return Step(name, command, load, builds, requires, reads, direct_command=direct_command)
 
 
 STEPS = [
@@ -133,7 +163,7 @@ STEPS = [
         Load.EXCLUSIVE, RELEASES, HISTORY),
     Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, RELEASES, HISTORY),
 
-    campaign("mcp-clients"),
+    recipe("mcp-clients", "Tests/Integration/MCPSession/official", packages=VENV),
     Step(
         "javascript", "MNEME_EXECUTABLE=.build/release/mneme scripts/test-typescript runtimes", requires=CONTAINERS,
         reads=Reads.MANUAL),
@@ -141,8 +171,10 @@ STEPS = [
     Step(
         "first-steps", "scripts/python-environment && unshare --net --pid --fork --mount-proc "
         "python3 -B Tests/Integration/Manual/first_steps.py", Load.EXCLUSIVE, requires=NAMESPACES, reads=Reads.MANUAL),
-    campaign("try-sign-in", requires=DEBIAN),
-    Step("test-crewai", "MNEME_EXECUTABLE=.build/release/mneme " + make("test-crewai")),
+    recipe("try-sign-in", "Tests/Integration/SignIn/run", requires=DEBIAN),
+    recipe(
+        "test-crewai", 'scripts/test-crewai "$@"', target="debug", packages=VENV,
+        variables=f"MNEME_EXECUTABLE={MNEME}"),
     Step(
         "python-threads", "scripts/python-environment && MNEME_EXECUTABLE=.build/release/mneme "
         ".build/python/bin/pytest --quiet clients/python/tests/long_threads.py", Load.EXCLUSIVE, requires=HISTORY),
@@ -151,13 +183,28 @@ STEPS = [
             f"clients-{release}", f"MNEME_EXECUTABLE=.build/release/mneme scripts/test-release {release}",
             requires=HISTORY, reads=Reads.MANUAL)
         for release in RELEASE_COMMITS),
-    campaign("try-openapi", reads=Reads.MANUAL),
-    campaign("try-monitoring", reads=Reads.MANUAL),
-    campaign("try-rolling", reads=Reads.MANUAL),
-    campaign("try-recovery", requires=MICROMAMBA, reads=Reads.MANUAL),
-    campaign("try-offsite", requires=MICROMAMBA, reads=Reads.MANUAL),
-    campaign("try-packages", requires=CONTAINERS, reads=Reads.MANUAL),
-    campaign("try-index", "--rounds 7", requires=PGVECTOR, reads=Reads.MANUAL),
+    recipe("try-openapi", f"scripts/try-openapi {MNEME}", packages=VENV, reads=Reads.MANUAL),
+    recipe(
+        "try-monitoring", f"python3 Tests/Integration/ExternalTools/monitoring.py {MNEME}",
+        packages="python3 prometheus", reads=Reads.MANUAL),
+    recipe(
+        "try-rolling", f"python3 Tests/Integration/ExternalTools/rolling.py {MNEME}", packages="python3 haproxy",
+        reads=Reads.MANUAL),
+    recipe(
+        "try-recovery", f'Tests/Integration/Recovery/run {MNEME} "$@"', packages=VENV, requires=MICROMAMBA,
+        reads=Reads.MANUAL),
+    recipe(
+        "try-offsite", f"python3 -B Tests/Integration/Recovery/offsite.py {MNEME}", packages="python3",
+        requires=MICROMAMBA, reads=Reads.MANUAL),
+    recipe(
+        "try-packages", 'packaging/try/run dist "$@"', target="packages", packages=TRYING_PACKAGES,
+        requires=CONTAINERS, reads=Reads.MANUAL),
+    recipe(
+        "try-index", f'XDG_CACHE_HOME="$PWD/.build/test-models" {MNEME} model fetch',
+        f"{WITH_PGVECTOR} python3 -B Tests/Integration/SharedIndex/vectors.py",
+        f"{WITH_PGVECTOR} python3 -B Tests/Integration/SharedIndex/fleet.py",
+        f'{WITH_PGVECTOR} python3 -B Tests/Integration/SharedIndex/faults.py --models "$PWD/.build/test-models" "$@"',
+        target="index", packages="python3", arguments="--rounds 7", requires=PGVECTOR, reads=Reads.MANUAL),
     campaign("mutants-index", builds=MUTANTS, reads=Reads.MANUAL),
     # A sample of every group in BlackBoxMutant.swift. `chaos` and `matrix` run the same workloads without a bug.
     campaign(
@@ -169,14 +216,30 @@ STEPS = [
         reads=Reads.MANUAL),
     campaign("console", load=Load.EXCLUSIVE),
     # These two write to dist/, as try-packages does.
-    campaign("try-wheel", load=Load.EXCLUSIVE, reads=Reads.MANUAL | Reads.COMMIT),
-    campaign("try-site", load=Load.EXCLUSIVE, builds=(), reads=Reads.MANUAL),
-    campaign("try-regions", "--agents 1000", Load.EXCLUSIVE),
-    campaign("try-external-model", load=Load.EXCLUSIVE, requires=MICROMAMBA),
+    recipe(
+        "try-wheel", "packaging/try/wheel dist", target="wheel", packages="git", load=Load.EXCLUSIVE,
+        reads=Reads.MANUAL | Reads.COMMIT),
+    recipe(
+        "try-site", "Tests/Integration/Console/run ../Manual/browse_site.py", target="site", packages="chromium",
+        load=Load.EXCLUSIVE, builds=(), reads=Reads.MANUAL),
+    recipe(
+        "try-regions", "scripts/python-environment",
+        '"$PWD/.build/python/bin/python" Tests/Integration/Fleet/regions.py "$@"', arguments="--agents 1000",
+        load=Load.EXCLUSIVE),
+    recipe(
+        "try-external-model", f'Tests/Integration/ExternalModel/run {MNEME} "$@"', packages=VENV,
+        load=Load.EXCLUSIVE, requires=MICROMAMBA),
     campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR, reads=Reads.MANUAL),
 
-    campaign("lint-workflows", load=Load.BACKGROUND, builds=(), requires=MICROMAMBA),
-    campaign("test-neon", load=Load.BACKGROUND, builds=()),
+    recipe(
+        "lint-workflows",
+        '{ [ -x .build/actionlint/bin/actionlint ] || micromamba create --quiet --yes '
+        '--prefix "$PWD/.build/actionlint" --override-channels --channel conda-forge actionlint; }',
+        ".build/actionlint/bin/actionlint .github/workflows/*.yml", target="", packages="shellcheck",
+        load=Load.BACKGROUND, builds=(), requires=MICROMAMBA),
+    recipe(
+        "test-neon", "Tests/Integration/Kernels/run", target="", packages=ARM64_PACKAGES, load=Load.BACKGROUND,
+        builds=()),
     campaign("sim", "--seeds 1..400", Load.BACKGROUND),
     campaign("fleet-sim", "--count 5", Load.BACKGROUND),
     Step("fleet-operators", make("fleet-sim", "--workload operators --count 300"), Load.BACKGROUND),
@@ -187,7 +250,7 @@ STEPS = [
     campaign("explore", load=Load.BACKGROUND),
     Step("mutants", make("mutants MUTANT_ARGUMENTS='--trials 1'"), Load.BACKGROUND, MUTANTS),
     campaign("mutants-fleet", load=Load.BACKGROUND, builds=MUTANTS),
-    campaign("try-client", load=Load.BACKGROUND, reads=Reads.COMMIT),
+    recipe("try-client", f"scripts/try-client {MNEME}", load=Load.BACKGROUND, reads=Reads.COMMIT),
 
     # CI runs these tests on an optimised build. Here they run with the assertions of a debug build.
     Step("build-tests", "scripts/swift build --build-tests", Load.BACKGROUND, is_optional=True),

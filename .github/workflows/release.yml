@@ -45,7 +45,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 20
-      # The checkout belongs to another user than the container's root. `make try-wheel` also clones it.
+      # The checkout belongs to another user than the container's root. The step try-wheel also clones it.
       # `--global` would not do, because packaging/build runs git with another HOME.
       - run: git config --system --add safe.directory '*'
       - run: scripts/packages debian make
@@ -82,7 +82,9 @@ jobs:
           node-version: 20
       - run: git config --system --add safe.directory '*'
       - run: .ci/run
-      - run: make packages wheel npm-package site try-wheel
+      - run: make packages npm-package site
+      - name: Build and test the wheels
+        run: make check-all ARGUMENTS='--direct try-wheel'
       - name: Record the versions of the Swift packages
         run: cp Package.resolved dist/Package-${{ matrix.architecture }}.resolved
       - uses: actions/upload-artifact@v7
