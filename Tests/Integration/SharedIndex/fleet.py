@@ -1,4 +1,4 @@
-"""Tests of mneme-index on a fleet of real nodes. `make try-index` runs them, with pgvector and the default model."""
+"""Tests of mneme-index on a fleet of real nodes. The step `try-index` runs them, with pgvector and a model."""
 
 import json
 import random

@@ -1,4 +1,4 @@
-"""Tests of mneme-index that need pgvector, or must wait for a timeout. `make try-index` runs them."""
+"""Tests of mneme-index that need pgvector, or must wait for a timeout. The step `try-index` runs them."""
 
 import base64
 import contextlib

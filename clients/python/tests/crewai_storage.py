@@ -1,4 +1,4 @@
-"""The CrewAI storage. CrewAI conflicts with the other frameworks, so only `make test-crewai` runs this file."""
+"""The CrewAI storage. CrewAI conflicts with the other frameworks, so only the step `test-crewai` runs this."""
 
 import asyncio
 import copy
