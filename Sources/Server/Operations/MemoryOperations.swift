@@ -248,6 +248,11 @@ public final class MemoryOperations: Sendable {
         return committed
     }
 
+    private func credential(of caller: Caller) async throws(OperationError) -> Credential? {
+        if caller.permit == nil, try await !hasLevel(FeatureLevel.accessKeys, caller) { return nil }
+        return verifiedCredential(of: caller)
+    }
+
     private func propose(_ envelope: CommandEnvelope, _ caller: Caller) async throws(OperationError) -> Committed {
         do throws(ServiceError) {
             let turn = try await caller.deferredAdmission?.takeTurn(from: service) ?? caller.turn

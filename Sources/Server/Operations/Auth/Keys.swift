@@ -106,11 +106,6 @@ extension MemoryOperations {
         return service.keyRing().permit(for: verifiedCredential(of: caller))?.key
     }
 
-    /// Returns "revoked", "expired" or "valid" for the key at the current time.
-    public func state(of key: AccessKey) -> String {
-        key.isRevoked ? "revoked" : key.isActive(at: now().nanoseconds) ? "valid" : "expired"
-    }
-
     /// Returns one page of the audit log, limited to the namespaces that the caller may audit.
     public func audit(_ requested: AuditQuery, _ caller: Caller) async throws(OperationError) -> Stamped<AuditPage> {
         let namespaces = caller.permit?.namespaces(for: .audit)
@@ -128,17 +123,6 @@ extension MemoryOperations {
         }
         guard isTrusted(caller) else { throw authenticationFailure() }
         return page
-    }
-
-    /// Returns whether the caller may access keys, the audit log and webhook secrets. While keys are optional, a
-    /// keyless caller can still access memories, but not these.
-    func isTrusted(_ caller: Caller) -> Bool { !caller.isKeyless || service.keyRing().mode == .open }
-
-    /// Throws unless the caller is a trusted administrator according to the cluster's latest state.
-    func authorizeAdmin(_ caller: Caller) async throws(OperationError) {
-        try caller.authorize(.admin)
-        try await reauthenticateAfterBarrier(caller)
-        guard isTrusted(caller) else { throw authenticationFailure() }
     }
 
     private func key(_ id: String, _ caller: Caller) async throws(OperationError) -> AccessKey {
@@ -201,6 +185,32 @@ extension MemoryOperations {
         let done = try await submitCounting(.key(command), caller, needs: .admin, at: now())
         // Return the stored key, so that a retry gets the timestamps of the first attempt.
         return done.with(NewKey(key: service.keyRing().permits[made.key.id]?.key ?? made.key, secret: made.secret))
+    }
+
+    /// Throws unless every shard can store the provider, and this node can get its signing keys.
+    func requireUsable(_ provider: IdentityProvider, _ caller: Caller) async throws(OperationError) {
+        for rule in provider.rules where ClaimRule.hasCapitalOperator(rule) {
+            caller.warnings?.add(
+                "The rule '\(Validation.shortened(rule))' may match no user: only 'and' in lower case joins conditions."
+            )
+        }
+        let level = provider.requiredLevel
+        let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
+        try await requireLevel(level, for: feature, caller)
+        // A shard that cannot read one setting gets no later ones, including revocations.
+        if let fleet = service.fleet(), providersLevel < level {
+            let shards = await askOthers(of: fleet, within: Self.spreadMilliseconds) {
+                DescribeCall(timeoutMilliseconds: $0)
+            }
+            for name in fleet.otherShardNames where shards[name]?.featureLevel ?? 0 < level {
+                throw .unavailable(
+                    "\(feature) needs feature level \(level) on every shard, "
+                        + "but '\(name)' \(shards[name] == nil ? "does not respond" : "has a lower one")")
+            }
+        }
+        guard provider.keySet == nil else { return }
+        await signingKeys.fetch(provider.issuer, on: .creation)?.value
+        try check(signingKeys.problem(of: provider.issuer).map { "cannot get the provider's signing keys: \($0)" })
     }
 }
 

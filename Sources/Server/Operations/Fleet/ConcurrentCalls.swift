@@ -18,6 +18,7 @@ extension ShardPart where Reply == Result<Untyped, OperationError> {
 }
 
 extension MemoryOperations {
+    private static let concurrentCallsMax = 64
     private static let partsAtOnceMax = 16
 
     /// Makes a call on each of several shards, a bounded number at once.
@@ -63,5 +64,55 @@ extension MemoryOperations {
         of shard: String, _ call: some ShardCall, as caller: Caller
     ) async -> ShardResult<Untyped> {
         ShardPart(shard: shard, reply: await part(of: shard, call, as: caller).reply.map { Untyped($0) })
+    }
+
+    /// Makes a call on several nodes of a shard at once, and returns the replies that arrive, named by their addresses.
+    func ask<Call: ShardCall>(
+        nodesOf shard: String, at addresses: [String], _ call: Call
+    ) async -> [ShardPart<Call.Reply>] {
+        await withTaskGroup(of: [ShardPart<Call.Reply>].self) { group in
+            for address in addresses {
+                group.addTask {
+                    do throws(OperationError) {
+                        return [
+                            ShardPart(shard: address, reply: try await self.ask(shard, call, as: .fleet, at: [address]))
+                        ]
+                    } catch {
+                        return []
+                    }
+                }
+            }
+            var replies: [ShardPart<Call.Reply>] = []
+            for await reply in group { replies += reply }
+            return replies.sorted { $0.shard < $1.shard }
+        }
+    }
+
+    /// Makes a call on every other shard, and returns the replies that arrive in time.
+    /// - Parameter call: Is given the milliseconds that are left.
+    func askOthers<Call: ShardCall>(
+        of fleet: FleetState, within milliseconds: Int, _ call: (Int) -> Call
+    ) async -> [String: Call.Reply] {
+        await ask(each: fleet.otherShardNames, within: milliseconds, call)
+    }
+
+    func ask<Call: ShardCall>(
+        each shards: [String], within milliseconds: Int, _ call: (Int) -> Call
+    ) async -> [String: Call.Reply] {
+        let deadline = ContinuousClock.now + .milliseconds(milliseconds)
+        return await withTaskGroup(of: ShardResult<Call.Reply>.self) { group in
+            var parts: [ShardResult<Call.Reply>] = []
+            for (offset, shard) in shards.enumerated() {
+                if offset >= Self.concurrentCallsMax, let part = await group.next() { parts.append(part) }
+                let left = Int((deadline - .now) / .milliseconds(1))
+                guard left > 0 else { break }
+                let call = call(left)
+                group.addTask { await self.part(of: shard, call, as: .fleet) }
+            }
+            for await part in group { parts.append(part) }
+            var replies: [String: Call.Reply] = [:]
+            for part in parts { if case .success(let reply) = part.reply { replies[part.shard] = reply } }
+            return replies
+        }
     }
 }

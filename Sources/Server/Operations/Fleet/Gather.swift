@@ -22,13 +22,6 @@ extension MemoryOperations {
     /// The wait for a shard outside `requiredReach`. It covers an election, or the embedding of recent writes.
     private static let optionalPartMillisecondsMax = 3_000
 
-    public var isInFleet: Bool { service.fleet() != nil }
-
-    /// Returns the shards that own what the caller may read within the reach, or nil outside a fleet.
-    func owners(within reach: ShardReach, _ caller: Caller) -> [String]? {
-        fleetMap().map { caller.owners(within: reach, in: $0) }
-    }
-
     /// Reads `locally` if this shard alone can serve the read: outside a fleet, as the only owner, or for its own part.
     /// Otherwise, or if a move interrupts that, reads `acrossShards`.
     /// - Throws: `.elsewhere` if another shard is the only owner, so that the whole request is forwarded.

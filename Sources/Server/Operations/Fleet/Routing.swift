@@ -1,48 +1,6 @@
 // Serving a client's request in a fleet: here, on its owner, or after a wait for a move.
 
 import Retry
-import Synchronization
-
-/// What a node keeps in memory to route requests.
-final class FleetRouter: Sendable {
-    private struct Counts {
-        var byResult: [Result: UInt64] = [:]
-        var time = Duration.zero
-    }
-
-    /// How a forwarded request ended.
-    enum Result: String, CaseIterable { case answered, misdirected, failed }
-
-    private let hint = Mutex<FleetMap?>(nil)
-    private let counts = Mutex<[String: Counts]>([:])
-
-    func map(ifNewerThan version: UInt64) -> FleetMap? { hint.withLock { $0?.version ?? 0 > version ? $0 : nil } }
-    func learn(_ map: FleetMap) { hint.withLock { if map.version > $0?.version ?? 0 { $0 = map } } }
-
-    func count(_ result: Result, to shard: String, time: Duration) {
-        counts.withLock {
-            $0[shard, default: Counts()].byResult[result, default: 0] += 1
-            $0[shard, default: Counts()].time += time
-        }
-    }
-
-    /// The metrics in Prometheus text format. They are empty until a request has been forwarded.
-    var metricsText: String {
-        let rows = counts.withLock { $0 }.sorted { $0.key < $1.key }
-        if rows.isEmpty { return "" }
-        var text = PrometheusText(prefix: "mneme_fleet_forwarded_")
-        text.family("seconds_total", .counter, "Time spent waiting for other shards.")
-        for (shard, row) in rows { text.sample("seconds_total", labels: [("shard", shard)], row.time / .seconds(1)) }
-        text.family("total", .counter, "Requests forwarded to other shards, by result.")
-        for (shard, row) in rows {
-            for result in Result.allCases {
-                text.sample(
-                    "total", labels: [("shard", shard), ("result", result.rawValue)], row.byResult[result] ?? 0)
-            }
-        }
-        return text.string
-    }
-}
 
 /// The result of routing a request.
 public enum Routed<Value> {
@@ -133,18 +91,6 @@ extension MemoryOperations {
         return caller.routing.skipsDownShards ? min(wait, caller.consistency.isStale ? 500 : 0) : wait
     }
 
-    private func requireConfinedShard(_ caller: Caller) throws(OperationError) {
-        guard let shard = caller.routing.confinedShard, let fleet = service.fleet(), shard != fleet.shardName else {
-            return
-        }
-        guard fleet.shard(named: shard) != nil else {
-            throw .invalid(
-                "X-Mneme-Shard names '\(Validation.shortened(shard))', which is not a shard of this fleet; "
-                    + "'mneme fleet status' lists the shards")
-        }
-        throw .elsewhere(shard, taking: Self.manyStepsSeconds)
-    }
-
     /// Returns the response to a request that this shard does not serve now, or nil if it should run again.
     private func redirect(
         after error: OperationError, _ caller: Caller, _ request: () -> ShardRequest
@@ -188,15 +134,6 @@ extension MemoryOperations {
         if result == .answered { return response }
         if let map = try Wire.decode(Misdirection.self, from: response.body).map { learn(map) }
         return nil
-    }
-
-    /// Returns this node's map if the node that sent the request has an older one.
-    func map(newerThanThatOf caller: Caller) -> FleetMap? {
-        guard let version = caller.routing.senderMapVersion, let fleet = service.fleet(), isListed(in: fleet) else {
-            return nil
-        }
-        let map = newestMap(of: fleet)
-        return map.version > version ? map : nil
     }
 
     /// Sends a request to a shard in the caller's name.

@@ -93,7 +93,9 @@ extension MemoryOperations {
         sealed.headers += [(ShardEnvelope.header, text), (ShardEnvelope.proofHeader, hexadecimal(proof))]
         return sealed
     }
+}
 
+extension MemoryOperations {
     /// Returns the envelope of a request, or nil unless a node of this fleet meant it for this shard.
     public func envelope(_ text: String, proof: String?, method: String, target: String) -> ShardEnvelope? {
         guard let fleet = service.fleet(),
@@ -108,7 +110,9 @@ extension MemoryOperations {
             return nil
         }
     }
+}
 
+extension MemoryOperations {
     /// Returns the caller for whom another shard sent a request. Its key is checked again, against this shard's keys.
     public func caller(
         in envelope: ShardEnvelope, body: [UInt8], client: (any WaitingClient)?
@@ -125,24 +129,5 @@ extension MemoryOperations {
         caller.identity = try await identity(of: credential, caller)
         if let permit = caller.permit { caller.permissions.formIntersection(permit.permissions) }
         return caller
-    }
-
-    private func identity(of credential: Credential, _ caller: Caller) async throws(OperationError) -> Caller.Identity {
-        switch credential.kind {
-        case .shared: return .shared
-        case .peer: return .peer
-        case .keyless:
-            if service.keyRing().mode == .required { try await barrier(caller.consistency, caller) }
-            if requiresAuthentication(service.keyRing()) { throw authenticationFailure() }
-            return .keyless
-        case .key:
-            try requireFreshKeys()
-            if service.keyRing().permit(for: credential) == nil { try await barrier(.linearizable, caller) }
-            guard let permit = service.keyRing().permit(for: credential) else {
-                throw .unavailable("shard '\(shardName ?? "")' has not received this key from the root yet; try again")
-            }
-            guard permit.key.isActive(at: now().nanoseconds) else { throw authenticationFailure() }
-            return .key(permit)
-        }
     }
 }

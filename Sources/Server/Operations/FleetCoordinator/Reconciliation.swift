@@ -80,19 +80,6 @@ extension MemoryOperations {
         }
     }
 
-    /// Returns what an operator must do before the restore of this cluster is complete, or nil.
-    func recoveryProblem(_ fleet: FleetState) -> String? {
-        if !fleet.recovery.awaited.isEmpty {
-            return "the restored root has not heard from \(fleet.recovery.awaited.joined(separator: ", ")), which may "
-                + "know newer moves and keys, so subtrees and shards cannot be moved, added or removed; "
-                + "start each such shard, or use `mneme fleet replace` for it"
-        }
-        guard fleet.recovery.keepsStrayRows else { return nil }
-        return "shard '\(fleet.shardName)' hides rows that their owner lacks, because a restore has met a move of "
-            + "their subtree; save them with `mneme backup`, `mneme restore --standalone` and "
-            + "`mneme export`, then discard them with `mneme fleet replace \(fleet.shardName) URLS --discard`"
-    }
-
     /// Throws while the restore of this root, or that of one of some shards, is incomplete.
     func requireRecovered(and shards: [String] = []) async throws(OperationError) {
         guard let fleet = service.fleet() else { return }

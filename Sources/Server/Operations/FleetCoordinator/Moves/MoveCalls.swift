@@ -138,12 +138,6 @@ struct MoveSurveyCall: ShardCall {
 }
 
 extension MemoryOperations {
-    func readMove<Value: Sendable>(
-        _ caller: Caller, _ body: @escaping Read<Value>
-    ) async throws(OperationError) -> Value {
-        try await query("move", caller, needs: .admin) { reader, _ throws(StoreError) in try body(reader) }.value
-    }
-
     /// Proposes one of the commands that nodes send without a key.
     /// - Returns: Whether it had an effect.
     @discardableResult
@@ -159,11 +153,6 @@ extension MemoryOperations {
         }
         guard case .counted(let count) = committed.outcome else { throw refusal(committed) }
         return count > 0
-    }
-
-    func movePart(of shard: String) async throws(OperationError) -> MovePart? {
-        guard let reply = try await ask(shard, MovePartCall(), as: .fleet) else { return nil }
-        return try decoded { () throws(CodecError) in try MovePart(bytes: reply.bytes) }
     }
 
     func differences(from batch: MoveBatch, on shard: String) async throws(OperationError) -> MoveDifferences? {
@@ -182,11 +171,5 @@ extension MemoryOperations {
     @discardableResult
     func take(_ step: MoveStepCommand.Step, of move: LocalMove, on shard: String) async throws(OperationError) -> Bool {
         try await ask(shard, MoveCommandCall(.moveStep(MoveStepCommand(move.number, step))), as: .fleet)
-    }
-}
-
-private func decoded<Value>(_ decode: () throws(CodecError) -> Value) throws(OperationError) -> Value {
-    do { return try decode() } catch {
-        throw .unavailable("a message of a move could not be read (\(error)); finish upgrading the nodes of the fleet")
     }
 }

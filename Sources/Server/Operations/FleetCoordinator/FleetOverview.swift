@@ -11,26 +11,7 @@ public struct FleetOverview: Sendable {
     public var warnings: [String] = []
 }
 
-/// A node's place in its fleet.
-public struct ShardStatus: Sendable {
-    public var fleetID: UInt64
-    public var name: String
-    public var isRoot: Bool
-    public var settingsVersion: UInt64
-    /// Why the node refuses the requests for its shard, or why its restore is incomplete, with the remedy.
-    public var problem: String?
-}
-
 extension MemoryOperations {
-    /// Nil outside a fleet. It needs no leader.
-    public var shardStatus: ShardStatus? {
-        service.fleet().map {
-            ShardStatus(
-                fleetID: $0.id, name: $0.shardName, isRoot: $0.isRoot, settingsVersion: $0.settingsVersion,
-                problem: unlistedProblem($0) ?? staleKeysProblem ?? recoveryProblem($0))
-        }
-    }
-
     /// Names a policy that holds in only a part of its subtree. It needs no leader, and the node serves all the same.
     public func policyProblem() async -> String? {
         var context = ReadContext(name: "policies")

@@ -98,4 +98,21 @@ extension MemoryOperations {
         }
         return pending
     }
+
+    func readMove<Value: Sendable>(
+        _ caller: Caller, _ body: @escaping Read<Value>
+    ) async throws(OperationError) -> Value {
+        try await query("move", caller, needs: .admin) { reader, _ throws(StoreError) in try body(reader) }.value
+    }
+
+    func movePart(of shard: String) async throws(OperationError) -> MovePart? {
+        guard let reply = try await ask(shard, MovePartCall(), as: .fleet) else { return nil }
+        return try decoded { () throws(CodecError) in try MovePart(bytes: reply.bytes) }
+    }
+}
+
+func decoded<Value>(_ decode: () throws(CodecError) -> Value) throws(OperationError) -> Value {
+    do { return try decode() } catch {
+        throw .unavailable("a message of a move could not be read (\(error)); finish upgrading the nodes of the fleet")
+    }
 }

@@ -20,22 +20,9 @@ final class ReplacementNotice: Sendable {
     let version = Atomic<UInt64>(0)
 }
 
-/// Does nothing, so that two clusters compare their settings through its envelope. It needs no leader.
-struct MembershipCall: ShardCall {
-    static let name = "membership"
-    var timeoutMilliseconds: Int? = 1_000
-
-    func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
-        await operations.recordReplacement()
-        return NoReply()
-    }
-}
-
 extension MemoryOperations {
     /// In a refusal, the version of the settings that does not list the sender, and an HMAC of that.
     private static let replacedHeader = "x-mneme-replaced"
-    /// How many shards a starting node asks.
-    private static let witnessesMax = 16
     /// What a cluster needs to become a shard. Only an administrator's `replace` changes anything.
     private static let callsOfUnlistedClusters = [
         DescribeCall.name, SettingsCall.name, GossipCall.name, ReplaceRootCall.name, SeedRootCall.name,
@@ -74,40 +61,6 @@ extension MemoryOperations {
         let state = isReplaced(in: fleet) ? "has been replaced as" : "is a restored or a former copy of"
         return "this cluster \(state) shard '\(name)', and serves nothing; to read or export its data, use "
             + "`mneme restore --standalone`, and only if that shard is lost, `mneme fleet replace \(name) URLS`"
-    }
-
-    /// Asks other shards whether they still list this cluster. A node does so before it serves.
-    public func confirmMembership() async {
-        if let fleet = service.fleet(), isListed(in: fleet) {
-            _ = await ask(each: Array(fleet.otherShardNames.prefix(Self.witnessesMax)), within: 1_000) {
-                MembershipCall(timeoutMilliseconds: $0)
-            }
-        }
-    }
-
-    /// Commits what this node has been told, so that it holds on all nodes and after a restart.
-    public func recordReplacement() async {
-        let version = replacementNotice.version.load(ordering: .relaxed)
-        guard version > 0, let fleet = service.fleet(), service.featureLevel() >= FeatureLevel.historyFixes,
-            version > max(fleet.settingsVersion, fleet.recovery.replacedVersion(of: service.clusterIdentity()))
-        else { return }
-        do { try await commit(.recovery(.replaced(identity: service.clusterIdentity(), version: version))) } catch {
-            options.logger.debug("the replacement of this cluster is not recorded yet: \(error)")
-        }
-    }
-
-    /// Lets a copy of this root know that the original stops serving when it is replaced.
-    func recordRootUpgrade() async {
-        guard let fleet = service.fleet(), !fleet.recovery.isRootUpgraded, isListed(in: fleet),
-            service.featureLevel() >= FeatureLevel.historyFixes
-        else { return }
-        let others = await askOthers(of: fleet, within: Self.describeMilliseconds) {
-            DescribeCall(timeoutMilliseconds: $0)
-        }
-        guard fleet.otherShardNames.allSatisfy({ others[$0]?.isUpgraded == true }) else { return }
-        do { try await commit(.recovery(.rootUpgraded)) } catch {
-            options.logger.debug("the upgrade of this root is not recorded yet: \(error)")
-        }
     }
 
     private func noteReplacement(at version: UInt64) {

@@ -117,30 +117,4 @@ extension MemoryOperations {
                         + "could act as that agent; choose another prefix, or revoke that key"))
         }
     }
-
-    /// Throws unless every shard can store the provider, and this node can get its signing keys.
-    func requireUsable(_ provider: IdentityProvider, _ caller: Caller) async throws(OperationError) {
-        for rule in provider.rules where ClaimRule.hasCapitalOperator(rule) {
-            caller.warnings?.add(
-                "The rule '\(Validation.shortened(rule))' may match no user: only 'and' in lower case joins conditions."
-            )
-        }
-        let level = provider.requiredLevel
-        let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
-        try await requireLevel(level, for: feature, caller)
-        // A shard that cannot read one setting gets no later ones, including revocations.
-        if let fleet = service.fleet(), providersLevel < level {
-            let shards = await askOthers(of: fleet, within: Self.spreadMilliseconds) {
-                DescribeCall(timeoutMilliseconds: $0)
-            }
-            for name in fleet.otherShardNames where shards[name]?.featureLevel ?? 0 < level {
-                throw .unavailable(
-                    "\(feature) needs feature level \(level) on every shard, "
-                        + "but '\(name)' \(shards[name] == nil ? "does not respond" : "has a lower one")")
-            }
-        }
-        guard provider.keySet == nil else { return }
-        await signingKeys.fetch(provider.issuer, on: .creation)?.value
-        try check(signingKeys.problem(of: provider.issuer).map { "cannot get the provider's signing keys: \($0)" })
-    }
 }

@@ -4,12 +4,6 @@
 // every shard to pull at once. A shard needs the root for nothing else.
 
 import Retry
-import Synchronization
-
-/// The last time at which the root confirmed that this node has all settings.
-final class SettingsConfirmation: Sendable {
-    let nanoseconds = Atomic<Int64>(0)
-}
 
 /// Asks for the settings after a cursor, and waits a while if there are none.
 struct SettingsCall: ShardCall {
@@ -102,7 +96,6 @@ extension MemoryOperations {
     private static let longPollMilliseconds = 10_000
     /// How long a change of the settings waits for the other shards.
     static let spreadMilliseconds = 3_000
-    private static let concurrentCallsMax = 64
     private static let policyCheckInterval = Duration.seconds(10)
 
     /// Keeps this shard's settings up to date while this node leads it, or always if it limits the staleness of keys.
@@ -168,19 +161,6 @@ extension MemoryOperations {
         try await ask(shard, call, as: .fleet, at: addresses)?.settingsPage()
     }
 
-    /// Why this node no longer trusts its copy of the root's keys, or nil if it does.
-    var staleKeysProblem: String? {
-        guard let limit = options.auth.keyStalenessSecondsMax, service.fleet()?.isRoot == false else { return nil }
-        let confirmed = settingsConfirmation.nanoseconds.load(ordering: .relaxed)
-        guard now().nanoseconds > Timestamp.adding(seconds: limit, to: confirmed) else { return nil }
-        return "this node has not heard from the root shard in the last \(limit) s, so its keys may have been revoked; "
-            + "restore the connection to the root, or restart the node without --max-key-staleness"
-    }
-
-    func requireFreshKeys() throws(OperationError) {
-        if let problem = staleKeysProblem { throw .unavailable(problem) }
-    }
-
     /// Proposes a command without a key, whether or not this cluster is listed.
     func commit(_ command: FleetCommand) async throws(OperationError) {
         let envelope = CommandEnvelope(timeNanoseconds: now().nanoseconds, command: .fleet(command))
@@ -201,55 +181,5 @@ extension MemoryOperations {
         }
         try requireListed()
         return fleet.otherShardNames.filter { replies[$0] == nil }
-    }
-
-    /// Makes a call on several nodes of a shard at once, and returns the replies that arrive, named by their addresses.
-    func ask<Call: ShardCall>(
-        nodesOf shard: String, at addresses: [String], _ call: Call
-    ) async -> [ShardPart<Call.Reply>] {
-        await withTaskGroup(of: [ShardPart<Call.Reply>].self) { group in
-            for address in addresses {
-                group.addTask {
-                    do throws(OperationError) {
-                        return [
-                            ShardPart(shard: address, reply: try await self.ask(shard, call, as: .fleet, at: [address]))
-                        ]
-                    } catch {
-                        return []
-                    }
-                }
-            }
-            var replies: [ShardPart<Call.Reply>] = []
-            for await reply in group { replies += reply }
-            return replies.sorted { $0.shard < $1.shard }
-        }
-    }
-
-    /// Makes a call on every other shard, and returns the replies that arrive in time.
-    /// - Parameter call: Is given the milliseconds that are left.
-    func askOthers<Call: ShardCall>(
-        of fleet: FleetState, within milliseconds: Int, _ call: (Int) -> Call
-    ) async -> [String: Call.Reply] {
-        await ask(each: fleet.otherShardNames, within: milliseconds, call)
-    }
-
-    func ask<Call: ShardCall>(
-        each shards: [String], within milliseconds: Int, _ call: (Int) -> Call
-    ) async -> [String: Call.Reply] {
-        let deadline = ContinuousClock.now + .milliseconds(milliseconds)
-        return await withTaskGroup(of: ShardResult<Call.Reply>.self) { group in
-            var parts: [ShardResult<Call.Reply>] = []
-            for (offset, shard) in shards.enumerated() {
-                if offset >= Self.concurrentCallsMax, let part = await group.next() { parts.append(part) }
-                let left = Int((deadline - .now) / .milliseconds(1))
-                guard left > 0 else { break }
-                let call = call(left)
-                group.addTask { await self.part(of: shard, call, as: .fleet) }
-            }
-            for await part in group { parts.append(part) }
-            var replies: [String: Call.Reply] = [:]
-            for part in parts { if case .success(let reply) = part.reply { replies[part.shard] = reply } }
-            return replies
-        }
     }
 }

@@ -275,11 +275,6 @@ extension MemoryOperations {
         do { return try await service.read(body) } catch { throw failure(error, during: operation) }
     }
 
-    func requireFleet() throws(OperationError) -> FleetState {
-        guard let fleet = service.fleet() else { throw OperationError(.conflict(FleetState.absenceText)) }
-        return fleet
-    }
-
     func authorizeAtRoot(_ caller: Caller) async throws(OperationError) {
         try await authorizeAdmin(caller)
         try requireRoot(caller)

@@ -118,18 +118,6 @@ extension MemoryOperations {
         return ended
     }
 
-    /// Throws if a move has divided a prefix of records since the request was routed. Apply removes only this shard's
-    /// part of a prefix, so the request must not report that all is gone.
-    func requireUndivided(_ selections: @autoclosure () -> [RecordSelection], _ caller: Caller) throws(OperationError) {
-        guard hasMoved(during: caller) || caller.routing.hasKeptOutcome else { return }
-        for selection in selections() where (owners(within: ShardReach(selection), caller) ?? []).count > 1 {
-            let reason =
-                "a part of the prefix moved to another shard during this request, and may have kept its records; "
-                + "repeat the request for each shard with the header X-Mneme-Shard"
-            throw OperationError(.service(.outcomeUnknown(reason: reason)))
-        }
-    }
-
     static func cleaningText(_ shard: String) -> String {
         "shard '\(shard)' is still cleaning up after an earlier move"
     }

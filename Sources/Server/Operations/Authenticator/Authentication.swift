@@ -218,11 +218,6 @@ extension MemoryOperations {
         !caller.isKeyless || command.isProposedByNodes || service.keyRing().mode != .open
     }
 
-    func credential(of caller: Caller) async throws(OperationError) -> Credential? {
-        if caller.permit == nil, try await !hasLevel(FeatureLevel.accessKeys, caller) { return nil }
-        return verifiedCredential(of: caller)
-    }
-
     func recallCaller(_ caller: Caller) -> RecallCaller {
         guard service.featureLevel() >= FeatureLevel.mergeAndAuthFixes else { return RecallCaller() }
         let isOpen = caller.isKeyless && service.keyRing().mode == .open
@@ -246,6 +241,41 @@ extension MemoryOperations {
     func authenticationFailure() -> OperationError {
         authCounters.recordRefusal()
         return OperationError(.notAdmitted)
+    }
+
+    /// Returns whether the caller may access keys, the audit log and webhook secrets. While keys are optional, a
+    /// keyless caller can still access memories, but not these.
+    func isTrusted(_ caller: Caller) -> Bool { !caller.isKeyless || service.keyRing().mode == .open }
+
+    /// Throws unless the caller is a trusted administrator according to the cluster's latest state.
+    func authorizeAdmin(_ caller: Caller) async throws(OperationError) {
+        try caller.authorize(.admin)
+        try await reauthenticateAfterBarrier(caller)
+        guard isTrusted(caller) else { throw authenticationFailure() }
+    }
+
+    /// Returns "revoked", "expired" or "valid" for the key at the current time.
+    public func state(of key: AccessKey) -> String {
+        key.isRevoked ? "revoked" : key.isActive(at: now().nanoseconds) ? "valid" : "expired"
+    }
+
+    func identity(of credential: Credential, _ caller: Caller) async throws(OperationError) -> Caller.Identity {
+        switch credential.kind {
+        case .shared: return .shared
+        case .peer: return .peer
+        case .keyless:
+            if service.keyRing().mode == .required { try await barrier(caller.consistency, caller) }
+            if requiresAuthentication(service.keyRing()) { throw authenticationFailure() }
+            return .keyless
+        case .key:
+            try requireFreshKeys()
+            if service.keyRing().permit(for: credential) == nil { try await barrier(.linearizable, caller) }
+            guard let permit = service.keyRing().permit(for: credential) else {
+                throw .unavailable("shard '\(shardName ?? "")' has not received this key from the root yet; try again")
+            }
+            guard permit.key.isActive(at: now().nanoseconds) else { throw authenticationFailure() }
+            return .key(permit)
+        }
     }
 }
 

@@ -136,6 +136,51 @@ extension MemoryOperations {
         if service.fleet()?.hidesRows == true { throw OperationError(.moving) }
         throw .acrossShards([shardName, owner], caller)
     }
+
+    public var isInFleet: Bool { service.fleet() != nil }
+
+    /// Returns the shards that own what the caller may read within the reach, or nil outside a fleet.
+    func owners(within reach: ShardReach, _ caller: Caller) -> [String]? {
+        fleetMap().map { caller.owners(within: reach, in: $0) }
+    }
+
+    func requireFleet() throws(OperationError) -> FleetState {
+        guard let fleet = service.fleet() else { throw OperationError(.conflict(FleetState.absenceText)) }
+        return fleet
+    }
+
+    /// Returns this node's map if the node that sent the request has an older one.
+    func map(newerThanThatOf caller: Caller) -> FleetMap? {
+        guard let version = caller.routing.senderMapVersion, let fleet = service.fleet(), isListed(in: fleet) else {
+            return nil
+        }
+        let map = newestMap(of: fleet)
+        return map.version > version ? map : nil
+    }
+
+    func requireConfinedShard(_ caller: Caller) throws(OperationError) {
+        guard let shard = caller.routing.confinedShard, let fleet = service.fleet(), shard != fleet.shardName else {
+            return
+        }
+        guard fleet.shard(named: shard) != nil else {
+            throw .invalid(
+                "X-Mneme-Shard names '\(Validation.shortened(shard))', which is not a shard of this fleet; "
+                    + "'mneme fleet status' lists the shards")
+        }
+        throw .elsewhere(shard, taking: Self.manyStepsSeconds)
+    }
+
+    /// Throws if a move has divided a prefix of records since the request was routed. Apply removes only this shard's
+    /// part of a prefix, so the request must not report that all is gone.
+    func requireUndivided(_ selections: @autoclosure () -> [RecordSelection], _ caller: Caller) throws(OperationError) {
+        guard hasMoved(during: caller) || caller.routing.hasKeptOutcome else { return }
+        for selection in selections() where (owners(within: ShardReach(selection), caller) ?? []).count > 1 {
+            let reason =
+                "a part of the prefix moved to another shard during this request, and may have kept its records; "
+                + "repeat the request for each shard with the header X-Mneme-Shard"
+            throw OperationError(.service(.outcomeUnknown(reason: reason)))
+        }
+    }
 }
 
 /// Where to look for the outcome of an earlier attempt. Routing cannot see a key or an agent id in a request's body.
