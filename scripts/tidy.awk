@@ -104,6 +104,10 @@ FNR == 1 {
     # A tuple that begins with a capital or has labels is a type, and one after let, var or case is a pattern.
     if (code ~ /(^|[ \t])\([a-z_$][^():]*,[^():]*\) = \(/ && code !~ /(^|[ \t])(let|var|case) \([^()]*\) = \(/)
         report("joined-assignments", FNR, "write one assignment on a line")
+    if (code ~ /^(extension|public final class) /) inOperations = code ~ / MemoryOperations[ :]/
+    if (code ~ /^}/) inOperations = 0
+    if (inOperations && code ~ /^    ([a-z]+ )*func /)
+        report("operations-method", FNR, "MemoryOperations may not grow; give new work a type of its own")
     # The proof stands directly above, beside, or as the first line of the body.
     if (unproven && raw !~ /^[ \t]*\/\//) report("unchecked", unproven, "@unchecked Sendable and nonisolated(unsafe) need a comment beside them that proves them")
     unproven = code ~ /(@unchecked Sendable|nonisolated\(unsafe\))/ && !commented(raw) ? FNR : 0

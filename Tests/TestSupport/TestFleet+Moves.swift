@@ -20,7 +20,7 @@ struct TestMover {
     @discardableResult
     func begin(_ pattern: String, buckets: String? = nil, to target: String) async throws -> UInt64 {
         let request = MoveRequest(pattern: pattern, buckets: buckets, to: target)
-        return try #require(await fleet["s1"].operations.beginMove(request, .fleet)).plan.number
+        return try #require(await FleetCoordinator(fleet["s1"].operations).beginMove(request, .fleet)).plan.number
     }
 
     @discardableResult

@@ -151,7 +151,7 @@ final class TestFleet: @unchecked Sendable {
         let store = StoreCommand(
             id: id, tier: .long, namespace: namespace, title: id, content: "lantern", tags: [], priority: 5,
             confidence: 1, source: "api", at: self["s1"].operations.now().text, expiresAt: nil, metadata: "{}")
-        try await apply(.store(store), on: self["s1"].operations.fleetMap()?.owner(of: namespace) ?? "s1")
+        try await apply(.store(store), on: self["s1"].operations.fleetView.fleetMap()?.owner(of: namespace) ?? "s1")
     }
 
     /// Applies a command on one shard, as its own node would propose it.

@@ -177,7 +177,7 @@ public actor FleetRun {
                 scheduler.chance(percent: 5)
             {
                 // A failed poll is repeated later, as on a real node.
-                _ = try? await node.operations.pullSettings(from: root)
+                _ = try? await FleetCoordinator(node.operations).pullSettings(from: root)
             }
             // A new leader knows nothing of the pass that the former one began.
             if faults.strikes(), scheduler.chance(percent: 20) { driver = newDriver() }

@@ -90,7 +90,8 @@ extension OperatorRun {
         return fleet.shards.map(\.identity).sorted() == present.map(\.store.identity).sorted()
             && root.store.read { reader throws(StoreError) in try reader.runningMove() } == nil
             && present.allSatisfy {
-                $0.state == .running && $0.fleet?.move == nil && $0.node.operations.shardStatus?.problem == nil
+                $0.state == .running && $0.fleet?.move == nil
+                    && $0.node.operations.fleetView.shardStatus?.problem == nil
             }
     }
 

@@ -179,8 +179,8 @@ actor OperatorRun {
 
     private func confirmMembership(of cluster: Cluster) async {
         if canKnowOfReplacement(cluster) { cluster.isDismissed = true }
-        await cluster.node.operations.confirmMembership()
-        await cluster.node.operations.recordReplacement()
+        await FleetCoordinator(cluster.node.operations).confirmMembership()
+        await FleetCoordinator(cluster.node.operations).recordReplacement()
     }
 
     /// Runs the jobs of the running clusters until a move reaches a phase, or until they commit nothing more.
@@ -206,14 +206,14 @@ actor OperatorRun {
 
     private func followRoot(on cluster: Cluster) async {
         guard let fleet = cluster.fleet, let root = fleet.shard(named: Self.root) else { return }
-        if fleet.isRoot { return await cluster.node.operations.reconcileShards() }
+        if fleet.isRoot { return await FleetCoordinator(cluster.node.operations).reconcileShards() }
         // A failed poll is repeated later, as on a real node.
-        _ = try? await cluster.node.operations.pullSettings(from: root)
+        _ = try? await FleetCoordinator(cluster.node.operations).pullSettings(from: root)
     }
 
     func summary(of cluster: Cluster) -> String {
         let move = cluster.fleet?.move.map { ", move \($0.number) \($0.phase)" } ?? ""
-        let problem = cluster.node.operations.shardStatus?.problem.map { ", \($0.prefix(48))" } ?? ""
+        let problem = cluster.node.operations.fleetView.shardStatus?.problem.map { ", \($0.prefix(48))" } ?? ""
         return "\(cluster.store.name) at map \(cluster.fleet?.map.version ?? 0)\(move)\(problem)"
     }
 

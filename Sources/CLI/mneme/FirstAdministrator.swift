@@ -10,7 +10,7 @@ import Posix
 enum FirstAdministrator {
     /// Creates and saves the key. Clients that this process creates afterwards use it.
     static func make(isGradual: Bool, _ client: ClientArguments) async throws {
-        let secret = Credentials.generateSecret()
+        let secret = PresentedCredentials.generateSecret()
         let hash = SHA256Digest.of(Array(secret.utf8))
         // Save the secret before the cluster starts to require keys. Standard output is reserved for the requested key.
         let path: String

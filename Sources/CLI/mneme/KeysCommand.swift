@@ -150,7 +150,8 @@ struct KeysCommand: AsyncParsableCommand {
     private static func path(of text: String) -> String {
         let text = WrittenText.trimmed(text)
         let id =
-            text.hasPrefix(Credentials.secretPrefix) ? KeyID(hash: SHA256Digest.of(Array(text.utf8))).description : text
+            text.hasPrefix(PresentedCredentials.secretPrefix)
+            ? KeyID(hash: SHA256Digest.of(Array(text.utf8))).description : text
         return path + "/" + QueryString.percentEncoded(id)
     }
 
@@ -251,7 +252,7 @@ struct CredentialArguments: ParsableArguments {
         if let certificate {
             body["certificate_sha256"] = .string(hexadecimal(try Self.fingerprint(certificate)))
         } else if certificateName == nil, issuer == nil, fields["provider"] == nil {
-            let made = Credentials.generateSecret()
+            let made = PresentedCredentials.generateSecret()
             (secret, body["secret_sha256"]) = (made, .string(hexadecimal(SHA256Digest.of(Array(made.utf8)))))
         }
         let key: JSONValue

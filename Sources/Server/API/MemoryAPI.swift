@@ -8,6 +8,8 @@ import WebConsole
 /// handler, and converts errors into responses.
 public struct MemoryAPI: Sendable {
     public let operations: MemoryOperations
+    private let admin: ClusterAdmin
+    private let authenticator: Authenticator
     private let permissions: Access
     private let router: Router
     private let counters: RequestCounters
@@ -15,16 +17,20 @@ public struct MemoryAPI: Sendable {
     private let traces: TraceLog?
 
     /// - Parameters:
+    ///   - backups: Nil if this node does not serve backups.
     ///   - permissions: The maximum permissions of any caller of this API instance.
     ///   - browsers: Decides which requests from web pages are rejected.
     ///   - traces: The log for traced requests. If nil, `traceparent` is ignored.
     ///   - listener: The options of the HTTP listener, whose connections the metrics report.
     public init(
-        _ operations: MemoryOperations, permissions: Access = .all, browsers: BrowserPolicy = BrowserPolicy(),
-        traces: TraceLog? = nil, listener: HTTPServerOptions = HTTPServerOptions()
+        _ operations: MemoryOperations, backups: (any BackupSource)? = nil, permissions: Access = .all,
+        browsers: BrowserPolicy = BrowserPolicy(), traces: TraceLog? = nil,
+        listener: HTTPServerOptions = HTTPServerOptions()
     ) {
         self.browsers = browsers
         self.operations = operations
+        admin = ClusterAdmin(operations, backups: backups)
+        authenticator = operations.authenticator
         self.permissions = permissions
         self.traces = traces
         let mcpHandler = MCPHandler(operations)
@@ -48,9 +54,9 @@ public struct MemoryAPI: Sendable {
         var response = await authenticateAndDispatch(request, tracedIndexes: trace?.tracedIndexes)
         if let trace { traces?.write(trace, router.match(method: request.method, path: request.path), response.status) }
         if response.status == 401 {
-            ProtectedResource(for: request, operations.activeProviders)?.extendChallenge(of: &response)
+            ProtectedResource(for: request, authenticator.activeProviders)?.extendChallenge(of: &response)
         }
-        if let shard = operations.shardName, response.headers[ShardEnvelope.shardHeader] == nil {
+        if let shard = operations.fleetView.shardName, response.headers[ShardEnvelope.shardHeader] == nil {
             response.add(ShardEnvelope.shardHeader, shard)
         }
         response.add("vary", "origin, access-control-request-method, access-control-request-headers")
@@ -73,9 +79,9 @@ public struct MemoryAPI: Sendable {
     /// the node hold one.
     public func allowsLargeBody(_ head: APIRequest) -> Bool {
         guard case .route(let route, _, _) = router.match(method: head.method, path: head.path) else { return false }
-        if route.acceptsLargeBodies, operations.envelope(of: head) != nil { return true }
-        let credentials = Credentials(head)
-        return route.acceptsLargeBodies && operations.recognizes(credentials)
+        if route.acceptsLargeBodies, operations.fleetView.envelope(of: head) != nil { return true }
+        let credentials = PresentedCredentials(head)
+        return route.acceptsLargeBodies && authenticator.recognizes(credentials)
             && (browsers.refusal(of: head) == nil || !credentials.secrets.isEmpty)
     }
 
@@ -88,10 +94,10 @@ public struct MemoryAPI: Sendable {
         if request.headers[ShardEnvelope.header] != nil { return await dispatchFromShard(request, match, entries) }
         var caller = unauthenticatedCaller(request)
         caller.tracedIndexes = entries
-        let credentials = Credentials(request)
+        let credentials = PresentedCredentials(request)
         if ProbeRoutes.paths.contains(request.path) { return await dispatch(request, match, caller) }
         if case .unknownPath = match, request.path.hasPrefix(ProtectedResource.pathPrefix),
-            let resource = ProtectedResource(for: request, operations.activeProviders)
+            let resource = ProtectedResource(for: request, authenticator.activeProviders)
         {
             return resource.respond(to: request)
         }
@@ -100,7 +106,8 @@ public struct MemoryAPI: Sendable {
         let pageRefusal = browsers.refusal(of: request).map { APIFailure.error(403, $0).response }
         if let pageRefusal, credentials.secrets.isEmpty { return unrouted(pageRefusal) }
         if pageRefusal == nil, let page = ConsolePage.respond(to: request) { return page }
-        if pageRefusal == nil, operations.canSkipAuthentication(for: credentials) || request.path == "/api/v1/health" {
+        if pageRefusal == nil, authenticator.canSkipAuthentication(for: credentials) || request.path == "/api/v1/health"
+        {
             return await dispatch(request, match, caller)
         }
         // As in v0.6.3, authentication comes first, so an unknown path also returns 401 without a valid key.
@@ -111,7 +118,7 @@ public struct MemoryAPI: Sendable {
                 caller.consistency = .stale(ageMillisecondsMax: nil)
             }
         }
-        do { caller = try await operations.authenticate(caller, with: credentials, for: access) } catch {
+        do { caller = try await authenticator.authenticate(caller, with: credentials, for: access) } catch {
             return unrouted(APIResponse(error))
         }
         if let pageRefusal, !caller.hasPresentedSecret { return unrouted(pageRefusal) }
@@ -126,8 +133,10 @@ public struct MemoryAPI: Sendable {
     private func dispatchFromShard(
         _ request: APIRequest, _ match: Router.Match, _ entries: TracedIndexes?
     ) async -> APIResponse {
-        guard let envelope = operations.envelope(of: request) else { return unrouted(ShardEnvelope.wrongNode) }
-        if let header = operations.refusal(ofSenderIn: envelope) {
+        guard let envelope = operations.fleetView.envelope(of: request) else {
+            return unrouted(ShardEnvelope.wrongNode)
+        }
+        if let header = operations.fleetView.refusal(ofSenderIn: envelope) {
             return unrouted(APIResponse(status: ShardResponse.misdirected, headers: APIHeaders([header])))
         }
         if request.bodyExceedsLimit {
@@ -135,8 +144,9 @@ public struct MemoryAPI: Sendable {
         }
         var caller: Caller
         do {
-            caller = try await operations.caller(in: envelope, body: request.body, client: request.client)
-            try await operations.checkUnnamedSender(of: envelope, path: request.path, body: request.body)
+            caller = try await authenticator.caller(in: envelope, body: request.body, client: request.client)
+            try await FleetCoordinator(operations).checkUnnamedSender(
+                of: envelope, path: request.path, body: request.body)
         } catch {
             return unrouted(APIResponse(error))
         }
@@ -167,7 +177,7 @@ public struct MemoryAPI: Sendable {
                 let request = try Self.applyingBodyLimit(of: route, to: request)
                 let caller = try authorize(authenticated, for: request, route)
                 func handle(_ caller: Caller) async throws -> APIResponse {
-                    try await route.respond(to: RouteCall(request, parameter: parameter, caller, operations, counters))
+                    try await route.respond(to: RouteCall(request, parameter: parameter, caller, admin, counters))
                 }
                 // MCP routes each message of a batch by itself.
                 response =
@@ -216,7 +226,7 @@ public struct MemoryAPI: Sendable {
         try caller.authorize(route.access)
         // The options of a call between shards are in its envelope.
         if caller.isForwarded, route.pattern.hasPrefix(ShardCalls.pathPrefix) { return caller }
-        if operations.isInFleet, let shard = try request.headers.single("X-Mneme-Shard"), !shard.isEmpty {
+        if operations.fleetView.isInFleet, let shard = try request.headers.single("X-Mneme-Shard"), !shard.isEmpty {
             // The body was discarded, so it cannot be forwarded.
             if request.bodyExceedsLimit { throw APIFailure.bodyTooLarge(bytesMax: request.bodyBytesMax) }
             caller.routing.confinedShard = shard
@@ -241,22 +251,23 @@ final class RouteCall: Sendable {
     let parameter: String
     let query: QueryParameters
     let caller: Caller
-    let operations: MemoryOperations
+    let admin: ClusterAdmin
     let counters: RequestCounters
 
-    init(
-        _ request: APIRequest, parameter: String, _ caller: Caller, _ operations: MemoryOperations,
-        _ counters: RequestCounters
-    ) {
+    var operations: MemoryOperations { admin.operations }
+    var coordinator: FleetCoordinator { FleetCoordinator(operations) }
+
+    init(_ request: APIRequest, parameter: String, _ caller: Caller, _ admin: ClusterAdmin, _ counters: RequestCounters)
+    {
         self.request = request
         self.parameter = parameter
         self.caller = caller
-        self.operations = operations
+        self.admin = admin
         self.counters = counters
         query = QueryParameters(request.rawQuery)
     }
 
-    func made(by caller: Caller) -> RouteCall { RouteCall(request, parameter: parameter, caller, operations, counters) }
+    func made(by caller: Caller) -> RouteCall { RouteCall(request, parameter: parameter, caller, admin, counters) }
 
     func body() throws(APIFailure) -> BodyFields { try BodyFields(JSONBody.json(request)) }
 }

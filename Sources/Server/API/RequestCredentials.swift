@@ -2,9 +2,9 @@ import APICodec
 import HTTPServer
 import Operations
 
-/// Extracts the API keys and the client certificate from an HTTP request. `MemoryOperations.authenticate` verifies
+/// Extracts the API keys and the client certificate from an HTTP request. `Authenticator.authenticate` verifies
 /// them.
-extension Credentials {
+extension PresentedCredentials {
     /// Collects keys from `X-API-Key`, `Authorization: Bearer` and the `api_key` query parameter. As in v0.6.3, a wrong
     /// header does not invalidate a correct key in the query, and `+` in that key is not decoded as a space.
     init(_ request: APIRequest) {

@@ -9,7 +9,7 @@ import Operations
 ///    goes into `Route.all`. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
 /// 3. List its role and its fleet class in `docs/reference/permissions.md`, and call it in
 ///    `Tests/Integration/ExternalTools/openapi.py`.
-/// 4. If one shard of a fleet must serve it, begin its operation with a check from `Operations/Fleet/Ownership.swift`.
+/// 4. If one shard of a fleet must serve it, begin its operation with a check from `FleetView/Ownership.swift`.
 /// 5. Offer it in the Swift and Python clients, or leave it out. `ClientCoverageTests` lists either choice.
 /// 6. Run `make openapi` to regenerate `docs/openapi.json`.
 ///
@@ -62,7 +62,9 @@ struct Route: Sendable {
     /// Calls the handler. It applies `as_agent`, `partial` and warnings for all routes, so that no handler can forget them.
     func respond(to call: RouteCall) async throws -> APIResponse {
         let call = try call.query.text("as_agent").map { call.made(by: call.caller.viewing(from: $0)) } ?? call
-        guard access == .read, call.operations.isInFleet else { return try await call.reportingWarnings(handler) }
+        guard access == .read, call.operations.fleetView.isInFleet else {
+            return try await call.reportingWarnings(handler)
+        }
         return try await call.reportingWarnings { try await $0.reportingMissingShards(handler) }
     }
 

@@ -173,9 +173,9 @@ public final class MCPHandler: Sendable {
             var nextBeat = ContinuousClock.now + Self.heartbeat
             while !subscription.uris.isEmpty, client?.isEnding != true {
                 // This node's stream does not show the changes of other shards, so in a fleet they are polled.
-                let due = operations.isInFleet ? .now + ResourceSubscription.interval : nextBeat
+                let due = operations.fleetView.isInFleet ? .now + ResourceSubscription.interval : nextBeat
                 let news = try await listener.wait { client?.isEnding == true || due <= .now }
-                if news.hasChanges || operations.isInFleet {
+                if news.hasChanges || operations.fleetView.isInFleet {
                     let (updated, last) = try await resources.updated(subscription.uris, after: position)
                     position = last
                     for uri in updated { try await body.write(Self.event(subscription.updated(uri))) }

@@ -179,15 +179,15 @@ struct NodeRuntime {
             node: node, service: service, store: store, dataDirectory: configuration.dataDirectory, logger: logger)
         tasks.append(Task { await scrub.run() })
         tasks.append(Task { await ResourceLimits().monitor(activity, logger: logger) })
-        tasks.append(startSigningKeyRefresh(operations))
+        tasks.append(startSigningKeyRefresh(operations.authenticator))
         if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
         return tasks
     }
 
     /// Keeps the signing keys of identity providers up to date. An idle node's activity is signalled often enough.
-    private func startSigningKeyRefresh(_ operations: MemoryOperations) -> Task<Void, Never> {
+    private func startSigningKeyRefresh(_ authenticator: Authenticator) -> Task<Void, Never> {
         Task { [listener = activity.makeListener()] in
-            repeat { operations.refreshSigningKeys() } while await listener.wait(atLeast: .milliseconds(250))
+            repeat { authenticator.refreshSigningKeys() } while await listener.wait(atLeast: .milliseconds(250))
         }
     }
 
@@ -196,7 +196,7 @@ struct NodeRuntime {
         _ service: ReplicatedMemoryService, _ node: RaftNode, _ operations: MemoryOperations, logger: Logger
     ) async -> [Task<Void, Never>] {
         // The HTTP ports are still closed, so a former shard acknowledges nothing that it could have refused.
-        await operations.confirmMembership()
+        await FleetCoordinator(operations).confirmMembership()
         let site = SiteJob(configuration: configuration, port: httpPort, node: node, service: service, logger: logger)
         let rounds = GossipJob(
             driver: gossip, operations: operations, service: service,
@@ -208,7 +208,7 @@ struct NodeRuntime {
                 guard await listener.wait(atLeast: .milliseconds(250)) else { return }
             }
             async let gossip: Void = rounds.run()
-            async let settings: Void = operations.followRoot { node.status.role == .leader }
+            async let settings: Void = FleetCoordinator(operations).followRoot { node.status.role == .leader }
             await MoveDriver(operations).run { node.status.role == .leader }
             _ = await (gossip, settings)
         }
@@ -320,14 +320,15 @@ struct NodeRuntime {
             options: options,
             peers: federation.map {
                 FederationInfo(quorumWrites: $0.options.quorumWrites, health: $0.health, storeID: $0.storeID)
-            },
-            backups: NodeBackups(
-                store: store, applyQueue: threads.queues.apply, context: service.context, logger: logger))
+            })
+        let backups = NodeBackups(
+            store: store, applyQueue: threads.queues.apply, context: service.context, logger: logger)
         let traces = TraceLog(logger: logger) {
             let status = node.status
             return (status.term.rawValue, status.leader?.rawValue)
         }
-        return MemoryAPI(operations, browsers: configuration.browserRule, traces: traces, listener: listener)
+        return MemoryAPI(
+            operations, backups: backups, browsers: configuration.browserRule, traces: traces, listener: listener)
     }
 
     /// Shuts down all components. Call it after the Raft node and the background jobs have stopped.

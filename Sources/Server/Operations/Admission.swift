@@ -32,7 +32,7 @@ extension MemoryOperations {
     ) async throws -> Value {
         // Only running a write tells its shard, and no shard's queue may delay the writes of another. So in a fleet it
         // runs at once, and is abandoned if its first command finds no room.
-        if isInFleet {
+        if fleetView.isInFleet {
             let admission = DeferredAdmission(size)
             var early = caller
             early.deferredAdmission = admission

@@ -2,7 +2,7 @@
 ///
 /// An interface (HTTP or MCP) creates one `Caller` per request. It is the only request context that operations see.
 public struct Caller: Sendable {
-    /// The caller's verified identity. `MemoryOperations.authenticate` sets it.
+    /// The caller's verified identity. `Authenticator.authenticate` sets it.
     enum Identity {
         case keyless, shared, peer
         case key(Permit)

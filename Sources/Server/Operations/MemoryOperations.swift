@@ -6,12 +6,15 @@ import Retry
 ///
 /// The operations are defined in extensions, grouped by subject. This file holds their common read and write paths. All
 /// rules that HTTP and MCP share live in this module, and `service` is internal so that no interface can bypass them.
+/// It calls `Authenticator` and `FleetView`, and is called by `ClusterAdmin` and `FleetCoordinator`.
 public final class MemoryOperations: Sendable {
     typealias Read<Value> = @Sendable (StoreReader) throws(StoreError) -> Value
 
     let service: any MemoryService
     let cluster: (any ClusterService)?
-    let backups: (any BackupSource)?
+    public let fleetView: FleetView
+    public let authenticator: Authenticator
+    let barrier: ReadBarrier
     private let activeModel: @Sendable () -> EmbeddingService?
     /// The active embedding model. It can change at any time, so a query should read this property only once.
     var embedding: EmbeddingService? { activeModel() }
@@ -19,16 +22,8 @@ public final class MemoryOperations: Sendable {
     var reranking: RerankingService? { activeReranker() }
     let options: OperationOptions
     public let peers: FederationInfo?
-    let rateLimiter: KeyRateLimiter
-    let authCounters: AuthCounters
-    let verifiedTokens = VerifiedTokens()
-    let tokenRefusals = TokenRefusals()
-    let signingKeys: SigningKeyCache
-    let settingsConfirmation = SettingsConfirmation()
-    let replacementNotice = ReplacementNotice()
     let awaitedCopies = AwaitedCopies()
     let feed: ChangeFeed
-    let router = FleetRouter()
     let renewals: RecordRenewals
 
     /// - Parameters:
@@ -38,23 +33,21 @@ public final class MemoryOperations: Sendable {
     ///   - reranking: Nil disables reranking.
     ///   - activeReranker: Returns the current reranker. Use it instead of `reranking` if that can change.
     ///   - peers: Nil if this cluster has no federation peers.
-    ///   - backups: Nil if this node does not serve backups.
     public init(
         service: any MemoryService, cluster: (any ClusterService)? = nil, embedding: EmbeddingService? = nil,
         activeModel: (@Sendable () -> EmbeddingService?)? = nil, reranking: RerankingService? = nil,
         activeReranker: (@Sendable () -> RerankingService?)? = nil,
-        options: OperationOptions = OperationOptions(), peers: FederationInfo? = nil, backups: (any BackupSource)? = nil
+        options: OperationOptions = OperationOptions(), peers: FederationInfo? = nil
     ) {
         self.service = service
         self.cluster = cluster
-        self.backups = backups
         self.activeModel = activeModel ?? { embedding }
         self.activeReranker = activeReranker ?? { reranking }
         self.options = options
         self.peers = peers
-        rateLimiter = KeyRateLimiter(clock: options.monotonicClock)
-        authCounters = AuthCounters(clock: options.monotonicClock)
-        signingKeys = SigningKeyCache(clock: options.monotonicClock, logger: options.logger)
+        barrier = ReadBarrier(service: service, options: options)
+        fleetView = FleetView(service: service, options: options)
+        authenticator = Authenticator(service: service, fleetView: fleetView, options: options)
         renewals = RecordRenewals(service: service, options: options)
         feed = ChangeFeed(service: service, watchersMax: options.watchersMax)
     }
@@ -105,20 +98,6 @@ public final class MemoryOperations: Sendable {
         }
     }
 
-    @discardableResult
-    func barrier(_ consistency: Consistency, _ caller: Caller) async throws(OperationError) -> StateStamp {
-        do throws(ServiceError) {
-            let stamp = try await service.readBarrier(
-                consistency,
-                timeoutMilliseconds: caller.milliseconds(
-                    atMost: min(options.readTimeoutMilliseconds, caller.waitMillisecondsMax)))
-            return StateStamp(
-                appliedIndex: stamp.appliedIndex, isStale: consistency.isStale, ageMilliseconds: stamp.ageMilliseconds)
-        } catch {
-            throw failure(error, during: "read barrier")
-        }
-    }
-
     /// Reads this node's current state, restricted to the caller's visibility. That state may be newer than the one
     /// that the barrier waited for.
     func read<Value: Sendable>(
@@ -136,7 +115,7 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, after barrier: StateStamp?, isBrief: Bool, isSmall: Bool, reach: RecallReach?,
         _ body: @escaping Read<Untyped>
     ) async throws(OperationError) -> Stamped<Untyped> {
-        try requireListed()
+        try fleetView.requireListed()
         let viewingNamespace = caller.asAgent
         let namespaces = caller.readableNamespaces
         let agentID = caller.permit?.key.agentID
@@ -169,10 +148,17 @@ public final class MemoryOperations: Sendable {
             throw failure(error, during: name)
         }
         // The caller may have been authenticated against an older state than the one just read.
-        try reauthenticate(caller)
+        try authenticator.reauthenticate(caller)
         guard let result else { throw OperationError(.moving) }
         caller.tracedIndexes?.recordRead(at: result.stamp)
         return result
+    }
+
+    /// Reads this node's state without the checks of `read`. Only for work that a cluster needs to become a shard.
+    func readEvenIfUnlisted<Value: Sendable>(
+        _ operation: String, _ body: @escaping Read<Value>
+    ) async throws(OperationError) -> Value {
+        do { return try await service.read(body) } catch { throw failure(error, during: operation) }
     }
 
     func readContext(_ name: String, _ caller: Caller, isSmall: Bool) -> ReadContext {
@@ -203,8 +189,8 @@ public final class MemoryOperations: Sendable {
     ) async throws(OperationError) -> Committed {
         try caller.authorize(access)
         try caller.checkClaim()
-        try requireOwnLease(caller)
-        if !command.admitsCluster { try requireListed() }
+        try fleetView.requireOwnLease(caller)
+        if !command.admitsCluster { try fleetView.requireListed() }
         // The state machine checks the command's timestamp against the agreed cluster time.
         try await synchronizeClock()
         if !caller.leases.isEmpty { try await endExpiredLeases() }
@@ -215,7 +201,7 @@ public final class MemoryOperations: Sendable {
         // A write under an ended lease is still proposed, so that a retry gets its first outcome.
         envelope.leases = ended.map { [$0] } ?? leases
         envelope.options = try await supportedOptions(commandOptions, caller)
-        if needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
+        if authenticator.needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
         var committed = try await propose(envelope, caller)
         if case .refused(.registrationUnknown, let requester) = committed.outcome {
             committed = try await propose(
@@ -225,11 +211,11 @@ public final class MemoryOperations: Sendable {
         // Apply refuses the lease of another shard without looking at it.
         if let ended, case .refused(let why, _) = committed.outcome, why == .elsewhere || why == .fleetConflict {
             // After a move, another shard may keep the first outcome.
-            try requireSameEpoch(caller)
+            try fleetView.requireSameEpoch(caller)
             committed.outcome = .refused(.leaseEnded, detail: ended.description)
         }
-        try checkOwnership(of: committed.outcome, caller)
-        if case .refused(.notAdmitted, _) = committed.outcome { throw authenticationFailure() }
+        try fleetView.checkOwnership(of: committed.outcome, caller)
+        if case .refused(.notAdmitted, _) = committed.outcome { throw authenticator.authenticationFailure() }
         if case .refused(.leaseEnded, _) = committed.outcome { throw refusal(committed) }
         switch committed.outcome {
         case .updated(let memory), .versionConflict(let memory):
@@ -242,7 +228,7 @@ public final class MemoryOperations: Sendable {
             throw OperationError(.quorumNotMet(quorum, reason: reason), at: committed.stamp)
         }
         if service.fleet() != nil, command.footprint.changesSettings, case .counted = committed.outcome {
-            committed.pendingShards = try await spreadSettings(caller)
+            committed.pendingShards = try await FleetCoordinator(self).spreadSettings(caller)
         }
         await warnOfCurrentText(after: envelope, committed, caller)
         return committed
@@ -250,7 +236,7 @@ public final class MemoryOperations: Sendable {
 
     private func credential(of caller: Caller) async throws(OperationError) -> Credential? {
         if caller.permit == nil, try await !hasLevel(FeatureLevel.accessKeys, caller) { return nil }
-        return verifiedCredential(of: caller)
+        return authenticator.verifiedCredential(of: caller)
     }
 
     private func propose(_ envelope: CommandEnvelope, _ caller: Caller) async throws(OperationError) -> Committed {
@@ -320,9 +306,16 @@ public final class MemoryOperations: Sendable {
     }
 
     func failure(_ error: ServiceError, during operation: String) -> OperationError {
+        OperationError(error, during: operation, logger: options.logger)
+    }
+}
+
+extension OperationError {
+    /// Also logs a failure of the store.
+    init(_ error: ServiceError, during operation: String, logger: Logger) {
         if case .storage(let reason) = error {
-            options.logger.error("store failed", metadata: ["during": "\(operation)", "reason": "\(reason)"])
+            logger.error("store failed", metadata: ["during": "\(operation)", "reason": "\(reason)"])
         }
-        return OperationError(.service(error))
+        self.init(.service(error))
     }
 }

@@ -83,7 +83,7 @@ extension MemoryOperations {
     public func chunk<Row>(
         of rows: PinnedRows<Row>, _ caller: Caller, encode: @escaping @Sendable ([Row]) -> [UInt8]
     ) async throws(OperationError) -> (bytes: [UInt8], rest: PinnedRows<Row>?) {
-        try reauthenticate(caller)
+        try authenticator.reauthenticate(caller)
         do throws(ServiceError) {
             // There is no deadline, because a response that has started streaming can no longer be rejected.
             return try await service.read(ReadContext(client: caller.client, name: "piece"), in: rows.state) {

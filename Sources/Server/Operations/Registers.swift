@@ -8,7 +8,7 @@ extension MemoryOperations {
         _ key: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(version: UInt64, value: [UInt8])> {
         try Self.checkRegister(key: key, valueBytes: 0)
-        try requireRoot(caller)
+        try fleetView.requireRoot(caller)
         if caller.readableNamespaces != nil { try caller.authorize(.read, in: Permit.namespace(ofRegister: key)) }
         let found = try await query("register", caller, isBrief: true) { (reader, _) throws(StoreError) in
             try reader.register(key)
@@ -25,7 +25,7 @@ extension MemoryOperations {
         _ key: String, to value: [UInt8], expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(isSet: Bool, version: UInt64)> {
         try Self.checkRegister(key: key, valueBytes: value.count)
-        try requireRoot(caller)
+        try fleetView.requireRoot(caller)
         let command = SetRegisterCommand(key: key, value: value, expectedVersion: expectedVersion)
         let committed = try await submit(.setRegister(command), caller, at: now())
         switch committed.outcome {

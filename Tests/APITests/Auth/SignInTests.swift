@@ -32,7 +32,7 @@ import Testing
 
     private func refresh(after seconds: Int64) async {
         node.clock.advance(seconds: seconds)
-        for fetch in node.api.operations.refreshSigningKeys() { await fetch.value }
+        for fetch in node.api.operations.authenticator.refreshSigningKeys() { await fetch.value }
     }
 
     private func status() async -> String { await node.call("GET /cluster/v1/status", by: "root").text }
@@ -307,8 +307,9 @@ import Testing
             return cluster
         }
         await root.expect(201, Self.create, KeyedNode.body("root", "admin:**"), by: nil)
-        let identity = try await fleet["s1"].operations.join(["http://s3"], as: "s3", key: nil)
-        _ = try await fleet["s1"].operations.list("s3", identity, ["http://s3"], isReplacement: false, .fleet)
+        let identity = try await FleetCoordinator(fleet["s1"].operations).join(["http://s3"], as: "s3", key: nil)
+        _ = try await FleetCoordinator(fleet["s1"].operations).listShard(
+            "s3", identity, ["http://s3"], isReplacement: false, .fleet)
         await root.expect(503, Self.create, provider.body(), by: "root")
         await KeyedNode(older[1]).expect(503, Self.create, provider.body(), by: nil)
         try older[0].service.raise(to: FeatureLevel.historyFixes)

@@ -106,10 +106,11 @@ import Testing
             kind == "watch"
             ? await agent.call("GET /api/v2/watch", by: nil) : await client.call("POST /mcp", listen, by: nil)
         let stream = try #require(opened.stream, "\(opened.text)")
-        var credentials = Credentials()
+        var credentials = PresentedCredentials()
         credentials.secrets = [token]
         let operations = node.api.operations
-        let caller = try await operations.authenticate(Caller(permissions: .all), with: credentials, for: .write)
+        let caller = try await operations.authenticator.authenticate(
+            Caller(permissions: .all), with: credentials, for: .write)
         if event == "expired" {
             node.clock.advance(seconds: 600)
         } else {

@@ -51,7 +51,7 @@ import Testing
             await root.expect(200, "GET memories?namespace=us", by: "root")
             let status = await other.expect(200, "GET /cluster/v1/status", by: "root")
             #expect(status["shard"]?["problem"]?.stringValue?.contains("--max-key-staleness") == true)
-            _ = try await fleet["s2"].operations.pullSettings(from: rootShard)
+            _ = try await FleetCoordinator(fleet["s2"].operations).pullSettings(from: rootShard)
             fleet.advance(seconds: 59)
             await other.expect(200, "GET memories?namespace=eu", by: "root")
             fleet.advance(seconds: 2)

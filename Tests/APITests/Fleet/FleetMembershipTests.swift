@@ -40,7 +40,7 @@ import Testing
     private func poll(_ shard: APIFixture) async throws -> Int {
         let root = try #require(shard.service.fleet()?.shard(named: "s1"))
         var pages = 0
-        while try await shard.operations.pullSettings(from: root) { pages += 1 }
+        while try await FleetCoordinator(shard.operations).pullSettings(from: root) { pages += 1 }
         return pages
     }
 
@@ -146,7 +146,7 @@ import Testing
         await s2.grant("ada", "read:**")
 
         fleet.start("s3")
-        await fleet["s3"].operations.confirmMembership()
+        await FleetCoordinator(fleet["s3"].operations).confirmMembership()
         try await poll(fleet["s3"])
         let status = await s3.expect(200, "GET /cluster/v1/status", by: "root")
         #expect(status["shard"]?["problem"]?.stringValue?.contains("was removed") == true)

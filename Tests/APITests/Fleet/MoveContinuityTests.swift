@@ -72,7 +72,8 @@ import Testing
         try await node.expect(200, "PUT /api/v2/retention", "{'\(limit)':10}", [("X-Mneme-Shard", "s2")])
         try await node.expect(200, "PUT memories/\(node.store("a", in: "eu"))", "{'content':'new'}")
         fleet.advance(seconds: 20)
-        let trial = try await fleet["s1"].operations.surveyMove(MoveRequest(pattern: "eu", to: "s2"), .fleet)
+        let trial = try await FleetCoordinator(fleet["s1"].operations).surveyMove(
+            MoveRequest(pattern: "eu", to: "s2"), .fleet)
         #expect(trial.survey.problems.joined().contains(limit))
         #expect(try await attemptMove(of: "eu").problems.joined().contains(limit))
         try await node.store("a", in: "us")

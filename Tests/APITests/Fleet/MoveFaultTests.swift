@@ -22,7 +22,8 @@ import Testing
         for envelope in fleet[shard].service.submitted {
             guard case .fleet(let command) = envelope.command, isWanted(command) else { continue }
             switch command {
-            case .moveStep, .movePage: if try await fleet[shard].operations.proposeMove(command) { count += 1 }
+            case .moveStep, .movePage:
+                if try await FleetCoordinator(fleet[shard].operations).proposeMove(command) { count += 1 }
             default: break
             }
         }
@@ -64,11 +65,11 @@ import Testing
         try await node.expect(200, "PUT memories/\(id)", "{'content':'newer'}")
         try await leader.run(until: .frozen, on: "s1")
         let late = try #require(former.drivers["s1"]?.pass?.unsent.first)
-        #expect(try await !fleet["s2"].operations.proposeMove(.movePage(late)))
+        #expect(try await !FleetCoordinator(fleet["s2"].operations).proposeMove(.movePage(late)))
         try await leader.run(until: .sealed, on: "s2")
         var counted = late
         counted.earlierPages = try #require(await fleet["s1"].operations.movePart(of: "s2")).pages
-        #expect(try await !fleet["s2"].operations.proposeMove(.movePage(counted)))
+        #expect(try await !FleetCoordinator(fleet["s2"].operations).proposeMove(.movePage(counted)))
         try await leader.finish()
         expectSame(try await node.expect(200, "GET memories/\(id)")["memory"]?["content"], "newer")
     }
@@ -85,7 +86,7 @@ import Testing
         try await leader.run(until: .frozen, on: "s1")
         for _ in 0..<4 { await leader.step(on: "s1") }
         late.earlierPages = try #require(await fleet["s1"].operations.movePart(of: "s2")).pages
-        #expect(try await fleet["s2"].operations.proposeMove(.movePage(late)))
+        #expect(try await FleetCoordinator(fleet["s2"].operations).proposeMove(.movePage(late)))
         try await leader.finish()
         expectSame(try await node.expect(200, "GET memories/\(id)")["memory"]?["content"], "newer")
     }
@@ -122,7 +123,9 @@ import Testing
         fleet["s1"].clock.advance(seconds: 16)
         await mover.step(on: "s1")
         expectSame(try await node.expect(200, "GET /fleet/v1/moves/\(number)")["state"], "aborted")
-        #expect(try await !fleet["s1"].operations.proposeMove(.moveStep(MoveStepCommand(number, .release))))
+        #expect(
+            try await !FleetCoordinator(fleet["s1"].operations).proposeMove(
+                .moveStep(MoveStepCommand(number, .release))))
         try await node.expect(200, "PUT memories/\(id)", "{'content':'newer'}")
         fleet.start("s2")
         try await mover.finish()

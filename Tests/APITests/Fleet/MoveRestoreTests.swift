@@ -74,7 +74,7 @@ import Testing
     /// Checks that a shard reports its hidden note, and removes it only when an operator says so.
     private func expectKeptNote(on shard: String, root: APIFixture) async throws {
         expectSame(try node.column("SELECT title FROM memories", on: shard), ["note"])
-        #expect(fleet[shard].operations.shardStatus?.problem?.contains("hides rows") == true)
+        #expect(fleet[shard].operations.fleetView.shardStatus?.problem?.contains("hides rows") == true)
         expectSame(await root.send("DELETE", "/fleet/v1/shards/\(shard)").status, 409)
         let body = #"{"addresses":["\#(shard)"],"discard":true}"#
         expectSame(await root.send("POST", "/fleet/v1/shards/\(shard)/replace", json: body).status, 200)
@@ -97,10 +97,10 @@ import Testing
         fleet.stop("s3")
         let restored = try await replace("s2", by: #require(backups["s2"]), status: 202)
         await drive(fleet["s1"], restored)
-        #expect(restored.operations.shardStatus?.problem != nil)
+        #expect(restored.operations.fleetView.shardStatus?.problem != nil)
         fleet.start("s3")
         await drive(fleet["s1"], fleet["s3"])
-        expectSame(restored.operations.shardStatus?.problem, nil)
+        expectSame(restored.operations.fleetView.shardStatus?.problem, nil)
         await expectNote(on: "s3")
     }
 
@@ -116,7 +116,7 @@ import Testing
         var mover = TestMover(fleet)
         try await mover.begin("org/eu", to: "s2")
         try await mover.run(until: .sealed, on: "s2")
-        try await fleet["s1"].operations.proposeMove(.moveStep(MoveStepCommand(1, .release)))
+        try await FleetCoordinator(fleet["s1"].operations).proposeMove(.moveStep(MoveStepCommand(1, .release)))
         await drive(fleet["s1"], try await replace("s2", by: backup))
         try await expectKeptNote(on: "s1", root: fleet["s1"])
     }
@@ -180,9 +180,9 @@ import Testing
         let root = try await replace("s1", by: backup)
         if isRepeated {
             // The same move gets the same number, and reaches the target before that has noticed the restore.
-            _ = try await root.operations.beginMove(MoveRequest(pattern: "org/eu", to: "s2"), .fleet)
+            _ = try await FleetCoordinator(root.operations).beginMove(MoveRequest(pattern: "org/eu", to: "s2"), .fleet)
             await drive(root)
-            expectSame(try await root.operations.move(1, .fleet).move.state, .aborted)
+            expectSame(try await FleetCoordinator(root.operations).move(1, .fleet).move.state, .aborted)
         }
         await drive(root, fleet["s2"])
         expectSame(fleet["s2"].service.fleet()?.move, nil)

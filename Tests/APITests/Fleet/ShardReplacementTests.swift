@@ -71,8 +71,8 @@ import Testing
         fleet.start(name)
         let entry = try #require(root.service.fleet()?.ownShard)
         // The root may refuse the poll.
-        _ = try? await fleet[name].operations.pullSettings(from: entry)
-        await root.operations.reconcileShards()
+        _ = try? await FleetCoordinator(fleet[name].operations).pullSettings(from: entry)
+        await FleetCoordinator(root.operations).reconcileShards()
         await drive(root)
     }
 
@@ -131,13 +131,13 @@ import Testing
         switch contact {
         case "revocation": await s1.expect(503, "DELETE " + KeyedNode.path("ada"), by: "root")
         case "move": for _ in 0..<5 { await mover.step(on: "s1") }
-        default: await fleet["s1"].operations.confirmMembership()
+        default: await FleetCoordinator(fleet["s1"].operations).confirmMembership()
         }
         await s1.store(503, in: "us", by: "root")
         await s1.expect(503, "GET /readyz", by: nil)
         expectSame(fleet["s2"].service.fleet()?.move, nil)
 
-        await fleet["s1"].operations.recordReplacement()
+        await FleetCoordinator(fleet["s1"].operations).recordReplacement()
         let restarted = try await copy("s1", identity: 1)
         await KeyedNode(restarted).store(503, in: "us", by: "root")
     }
@@ -148,12 +148,12 @@ import Testing
         await store("new", on: s2)
         await replaceRootAlone(with: root)
         let node = KeyedNode(root)
-        #expect(root.operations.shardStatus?.problem?.contains("has not heard from s2") == true)
+        #expect(root.operations.fleetView.shardStatus?.problem?.contains("has not heard from s2") == true)
         await node.expect(409, "DELETE /fleet/v1/shards/s2", by: nil)
         await node.expect(409, "POST /fleet/v1/moves", "{'pattern':'us','to':'s2'}", by: nil)
         try await start("s2", under: root)
         for node in [node, s2] { expectSame(await titles(on: node), ["new", "old"]) }
-        #expect(try root.operations.shardStatus?.problem == nil && rows(on: root) == 0)
+        #expect(try root.operations.fleetView.shardStatus?.problem == nil && rows(on: root) == 0)
     }
 
     @Test(arguments: ["s1", "s2"])
@@ -170,14 +170,16 @@ import Testing
         try await start("s3", under: root)
         await drive(cluster)
         expectSame(await titles(on: KeyedNode(root)), ["old"])
-        #expect(try rows(on: cluster) == 2 && cluster.operations.shardStatus?.problem?.contains("hides rows") == true)
+        #expect(
+            try rows(on: cluster) == 2
+                && cluster.operations.fleetView.shardStatus?.problem?.contains("hides rows") == true)
         await KeyedNode(root).expect(409, "POST /fleet/v1/moves", "{'pattern':'eu','to':'\(owner)'}", by: nil)
         await replace(owner, 200, through: root, "force")
         await drive(cluster)
         expectSame(try rows(on: cluster), 2)
         await replace(owner, 200, through: root, "discard")
         await drive(cluster)
-        #expect(try rows(on: cluster) == 0 && cluster.operations.shardStatus?.problem == nil)
+        #expect(try rows(on: cluster) == 0 && cluster.operations.fleetView.shardStatus?.problem == nil)
     }
 
     @Test(arguments: [false, true])
@@ -192,7 +194,9 @@ import Testing
         await replace("s1", 200, through: former, at: "s1", "force")
         await drive(former)
         expectSame(await titles(on: s1), ["old"])
-        #expect(try rows(on: former) == 2 && former.operations.shardStatus?.problem?.contains("hides rows") == true)
+        #expect(
+            try rows(on: former) == 2
+                && former.operations.fleetView.shardStatus?.problem?.contains("hides rows") == true)
     }
 
     @Test func `a root from before the first key takes the keys of a shard that returns`() async throws {
@@ -277,7 +281,7 @@ import Testing
         await replace("s2", 200, through: root, at: "s2")
         await drive(fleet["s2"])
         expectSame(try rows(on: fleet["s2"]), 2)
-        #expect(fleet["s2"].operations.shardStatus?.problem?.contains("hides rows") == true)
+        #expect(fleet["s2"].operations.fleetView.shardStatus?.problem?.contains("hides rows") == true)
     }
 
     /// Has the first root move `us` and its successor move `eu`, under one number. `s2` ends up at the address `s3`.
@@ -332,8 +336,9 @@ import Testing
         }
         fleet.network.listen(cluster.api, at: "http://s4")
         await s1.expect(409, "POST /fleet/v1/shards", "{'name':'s4','addresses':['s4'],'dry_run':true}", by: nil)
-        let identity = try await fleet["s1"].operations.join(["http://s4"], as: "s4", key: nil)
-        _ = try await fleet["s1"].operations.list("s4", identity, ["http://s4"], isReplacement: false, .fleet)
+        let identity = try await FleetCoordinator(fleet["s1"].operations).join(["http://s4"], as: "s4", key: nil)
+        _ = try await FleetCoordinator(fleet["s1"].operations).listShard(
+            "s4", identity, ["http://s4"], isReplacement: false, .fleet)
         return cluster
     }
 
@@ -347,14 +352,17 @@ import Testing
         fleet.stop("s3")
         fleet.start("s4")
         if hasPolled {
-            await former.operations.confirmMembership()
-            _ = try await former.operations.pullSettings(from: #require(root.service.fleet()?.ownShard))
+            await FleetCoordinator(former.operations).confirmMembership()
+            _ = try await FleetCoordinator(former.operations).pullSettings(
+                from: #require(root.service.fleet()?.ownShard))
         }
         #expect(await replace("s4", 409, through: root, at: "s4").contains("upgrade"))
         try former.service.raise(to: FeatureLevel.max)
         await replace("s4", 200, through: root, at: "s4")
         await drive(former)
-        #expect(try rows(on: former) == 1 && former.operations.shardStatus?.problem?.contains("hides rows") == true)
+        #expect(
+            try rows(on: former) == 1
+                && former.operations.fleetView.shardStatus?.problem?.contains("hides rows") == true)
     }
 
     @Test func `a root is replaced only by force while a shard runs an earlier release`() async throws {

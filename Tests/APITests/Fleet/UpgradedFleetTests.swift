@@ -13,7 +13,7 @@ import Testing
     private func runRootJob(_ fleet: TestFleet) async {
         let (rounds, round) = AsyncStream.makeStream(of: Void.self)
         let job = Task {
-            await fleet["s1"].operations.followRoot {
+            await FleetCoordinator(fleet["s1"].operations).followRoot {
                 round.yield()
                 return true
             }
@@ -31,7 +31,7 @@ import Testing
         try await node.fleet.place("org/eu", on: "s2")
         await runRootJob(node.fleet)
         let operations = node.fleet[holder].operations
-        expectSame(await operations.policyProblem(), nil)
+        expectSame(await FleetCoordinator(operations).policyProblem(), nil)
         for namespace in ["org/eu", "org/us"] {
             let memory = "{'title':'t','content':'c','namespace':'\(namespace)'}"
             let id = try #require(await node.expect(202, "POST memories", memory)["pending_id"]?.stringValue)
@@ -39,7 +39,7 @@ import Testing
         }
         try await node.expect(200, "PUT /api/v2/subtrees", "{'pattern':'\(pattern)','governance':{'write':'any'}}")
         await runRootJob(node.fleet)
-        #expect(await operations.policyProblem() != nil)
+        #expect(await FleetCoordinator(operations).policyProblem() != nil)
     }
 
     @Test(arguments: [true, false])
@@ -50,7 +50,7 @@ import Testing
         try await node.expect(201, "POST namespaces", "{'namespace':'org/**','governance':{'write':'owner'}}")
         try await fleet.place("org/eu", on: "s2")
         await bob.expect(200, put, rule, by: nil)
-        await fleet["s1"].operations.adoptSpanningPolicies()
+        await FleetCoordinator(fleet["s1"].operations).adoptSpanningPolicies()
         for shard in fleet.names {
             let eve = fleet.node(shard).with("x-agent-id", "eve")
             for (namespace, status, levels) in [("org/eu", 202, ["approve"]), ("org/us", 403, ["owner", "approve"])] {
@@ -61,7 +61,7 @@ import Testing
             let standard = await eve.expect(200, "GET namespaces?namespace=org/**", by: nil)
             #expect(standard["warning"]?.text.contains("only on shard 's1'") == true)
         }
-        let problem = try #require(await fleet["s1"].operations.policyProblem())
+        let problem = try #require(await FleetCoordinator(fleet["s1"].operations).policyProblem())
         let clear = "DELETE namespaces?namespace=org/**"
         await bob.expect(403, clear, by: nil)
         try await node.expect(403, clear)
@@ -73,7 +73,7 @@ import Testing
             let policy = try #require(problem.firstMatch(of: /--policy '(.*?)'/)).1
             await bob.expect(200, put, "{'pattern':'org/**','governance':\(policy)}", by: nil)
         }
-        expectSame(await fleet["s1"].operations.policyProblem(), nil)
+        expectSame(await FleetCoordinator(fleet["s1"].operations).policyProblem(), nil)
         await fleet.node("s2").with("x-agent-id", "eve").store(keepsRule ? 202 : 403, in: "org/eu", by: nil)
     }
 
@@ -117,10 +117,10 @@ import Testing
     ) async throws {
         let old = FeatureLevel.fleet
         let fleet = try TestFleet(unjoined: 4, levels: ["s1": old, "s2": old, "s3": old, "s4": level])
-        let (root, node) = (fleet["s1"].operations, fleet.node("s3"))
+        let (root, node) = (FleetCoordinator(fleet["s1"].operations), fleet.node("s3"))
         func add(_ name: String, at address: String) async throws {
             let identity = try await root.join([address], as: name, key: nil)
-            _ = try await root.list(name, identity, [address], isReplacement: false, .fleet)
+            _ = try await root.listShard(name, identity, [address], isReplacement: false, .fleet)
         }
         await fleet.node("s1").expect(200, "POST /fleet/v1/init", "{'name':'s1','addresses':['s1']}", by: nil)
         for name in ["s2", "s3"] { try await add(name, at: "http://\(name)") }
@@ -136,7 +136,7 @@ import Testing
             await node.expect(202, "POST /fleet/v1/moves", "{'pattern':'\(movedIn)','to':'s2'}", by: nil)
             var drivers = ["s1", "s3", "s4"].map { MoveDriver(fleet[$0].operations) }
             for _ in 0..<30 { for index in drivers.indices { _ = await drivers[index].step() } }
-            expectSame(root.fleetMap()?.owner(of: movedIn), "s2")
+            expectSame(fleet["s1"].operations.fleetView.fleetMap()?.owner(of: movedIn), "s2")
         }
         await node.expect(400, "DELETE memories/doc-2", by: nil)
         for name in ["s1", "s3", "s4"] where fleet[name].service.featureLevel() == old {
@@ -152,7 +152,7 @@ import Testing
         try await fleet.move("eu", to: "s2")
         try await fleet.store(id: "doc-25", in: "eu")
         for name in fleet.names { try fleet[name].service.raise(to: FeatureLevel.max) }
-        await fleet["s1"].operations.recordRootUpgrade()
+        await FleetCoordinator(fleet["s1"].operations).recordRootUpgrade()
         for target in ["s1", "s2"] { try await fleet.move("eu", to: target) }
         await fleet.node("s1").expect(200, "GET memories/doc-2", by: nil)
     }
@@ -160,9 +160,9 @@ import Testing
     @Test func `an empty cluster needs force to replace a root that may run an earlier release`() async throws {
         let fleet = try TestFleet(unjoined: 3, levels: ["s1": FeatureLevel.fleet])
         await fleet.node("s1").expect(200, "POST /fleet/v1/init", "{'name':'s1','addresses':['s1']}", by: nil)
-        let root = fleet["s1"].operations
+        let root = FleetCoordinator(fleet["s1"].operations)
         let identity = try await root.join(["http://s2"], as: "s2", key: nil)
-        _ = try await root.list("s2", identity, ["http://s2"], isReplacement: false, .fleet)
+        _ = try await root.listShard("s2", identity, ["http://s2"], isReplacement: false, .fleet)
         let (node, replace) = (fleet.node("s2"), "POST /fleet/v1/shards/s1/replace")
         let forced = "{'addresses':['s3'],'empty':true,'force':true}"
         #expect(await node.expect(409, replace, forced, by: nil).text.contains("still responds"))
@@ -182,7 +182,7 @@ import Testing
             _ = try await copy.service.submit(entry, timeoutMilliseconds: 1_000)
         }
         try copy.service.raise(to: FeatureLevel.max)
-        if isRehearsal { try await copy.operations.commit(.detach(.rehearsal)) }
+        if isRehearsal { try await FleetCoordinator(copy.operations).commit(.detach(.rehearsal)) }
         fleet.network.listen(copy.api, at: "http://copy")
         for name in fleet.names { fleet.stop(name) }
         let replace = "POST /fleet/v1/shards/s1/replace"
@@ -195,7 +195,7 @@ import Testing
         let fleet = try await TestFleet(shards: 2, levels: ["s1": FeatureLevel.fleet, "s2": FeatureLevel.fleet])
         for name in fleet.names {
             try fleet[name].service.raise(to: FeatureLevel.max)
-            await fleet["s1"].operations.recordRootUpgrade()
+            await FleetCoordinator(fleet["s1"].operations).recordRootUpgrade()
             expectSame(fleet["s1"].service.fleet()?.recovery.isRootUpgraded, name == "s2")
         }
     }

@@ -99,7 +99,7 @@ final class Shards {
             }
         }
         for node in nodes where node.local.fleet()?.settingsVersion != nodes[0].local.fleet()?.settingsVersion {
-            _ = try await node.operations.pullSettings(from: root)
+            _ = try await FleetCoordinator(node.operations).pullSettings(from: root)
         }
     }
 }

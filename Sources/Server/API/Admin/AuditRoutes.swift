@@ -48,7 +48,7 @@ enum AuditRoutes {
             "next": .nullable(page.value.next.map { String($0) }),
         ]
         return try await call.response(
-            fields.adding("warning", call.operations.oneShardWarning(call.caller).map(JSONValue.string)),
+            fields.adding("warning", call.operations.fleetView.oneShardWarning(call.caller).map(JSONValue.string)),
             lists: ["changes": ListMember(page.value.rows) { document($0.change, $0.credential) }],
             at: page.stamp)
     }

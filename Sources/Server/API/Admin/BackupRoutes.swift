@@ -12,7 +12,7 @@ enum BackupRoutes {
     ]
 
     private static func backup(_ call: RouteCall) async throws -> APIResponse {
-        let copy = try await call.operations.backup(call.caller)
+        let copy = try await call.admin.backup(call.caller)
         let frame = BackupFrame(copy.manifest)
         let headers = [
             ("content-type", "application/octet-stream"),
@@ -22,7 +22,7 @@ enum BackupRoutes {
         response.stream = { body in
             var offset = 0
             while offset < copy.manifest.stateBytes {
-                let chunk = try await call.operations.chunk(of: copy, atBytes: offset, call.caller)
+                let chunk = try await call.admin.chunk(of: copy, atBytes: offset, call.caller)
                 try await body.write(chunk)
                 offset += chunk.count
             }

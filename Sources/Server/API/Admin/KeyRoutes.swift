@@ -39,7 +39,7 @@ enum KeyRoutes {
     private static func list(_ call: RouteCall) async throws -> APIResponse {
         let keys = try await call.operations.keys(call.caller)
         return try await call.response(
-            ["count": .count(keys.count), "mode": .string("\(call.operations.authStatus.mode)")],
+            ["count": .count(keys.count), "mode": .string("\(call.operations.authenticator.authStatus.mode)")],
             lists: ["keys": ListMember(keys) { documentWithProvider($0, call) }], at: nil)
     }
 
@@ -108,13 +108,13 @@ enum KeyRoutes {
 
     private static func response(_ made: Stamped<NewKey>, _ call: RouteCall) -> APIResponse {
         let body = documentWithProvider(made.value.key, call).adding(
-            "mode", .string("\(call.operations.authStatus.mode)"))
+            "mode", .string("\(call.operations.authenticator.authStatus.mode)"))
         return made.response(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
     }
 
     private static func documentWithProvider(_ key: AccessKey, _ call: RouteCall) -> JSONValue {
         let body = document(key, call).adding("provider", key.provider?.json)
-        let ids = call.operations.keysForSameTokens(as: key)
+        let ids = call.operations.authenticator.keysForSameTokens(as: key)
         guard ids.count > 1, ids.contains(key.id) else { return body }
         return ids[0] == key.id
             ? body.adding("displaces", .strings(ids.dropFirst().map(\.description)))
@@ -132,7 +132,7 @@ enum KeyRoutes {
         object["id"] = .string(key.id.description)
         object["proof"] = .string("\(key.kind)")
         object["requests_per_second"] = .count(key.limits.requestsPerSecond)
-        object["state"] = .string(call.operations.state(of: key))
+        object["state"] = .string(call.operations.authenticator.state(of: key))
         object["waiting_requests"] = .count(key.limits.waitingRequests)
         return .object(object)
     }

@@ -33,7 +33,7 @@ enum MembershipRoutes {
     private static let transferWaitMilliseconds = 5_000
 
     private static func members(_ call: RouteCall) async throws -> APIResponse {
-        APIResponse(200, document(await call.operations.membership(call.caller)))
+        APIResponse(200, document(await call.admin.membership(call.caller)))
     }
 
     private static func add(_ call: RouteCall) async throws -> APIResponse {
@@ -68,7 +68,7 @@ enum MembershipRoutes {
         var body = try ClusterBody(call.request, isRequired: false)
         let (target, wait) = try (body.id("to"), body.waitMilliseconds(default: transferWaitMilliseconds))
         try body.rejectUnknownFields()
-        let outcome = try await call.operations.transferLeadership(to: target, waitMilliseconds: wait, call.caller)
+        let outcome = try await call.admin.transferLeadership(to: target, waitMilliseconds: wait, call.caller)
         return APIResponse(
             200,
             [
@@ -83,7 +83,7 @@ enum MembershipRoutes {
         var body = rest
         let wait = try body.waitMilliseconds(default: changeWaitMilliseconds)
         try body.rejectUnknownFields()
-        let outcome = try await call.operations.change(plan, waitMilliseconds: wait, call.caller)
+        let outcome = try await call.admin.change(plan, waitMilliseconds: wait, call.caller)
         var result = JSONObject()
         if plan.add.count == 1, let id = outcome.addedIDs.first { result["id"] = .number(id) }
         result["ids"] = .array(outcome.addedIDs.map { .number($0) })

@@ -36,11 +36,11 @@ enum ModelRoutes {
             model.queryPrefix = try fields.optionalText("query_prefix") ?? ""
             model.documentPrefix = try fields.optionalText("document_prefix") ?? ""
             model.inputBytesMax = try fields.optionalUnsigned("max_input_bytes") ?? model.inputBytesMax
-            found = try await call.operations.useModel(model, call.caller)
+            found = try await call.admin.useModel(model, call.caller)
         } else if let setting = endpointSettings.first(where: { fields.present($0) != nil }) {
             throw APIFailure.badRequest("\(setting) applies only to an external model; also give its endpoint")
         } else {
-            found = try await call.operations.useModel(name, isForced: isForced, call.caller)
+            found = try await call.admin.useModel(name, isForced: isForced, call.caller)
         }
         let change = found.value
         return found.response(
@@ -53,21 +53,21 @@ enum ModelRoutes {
 
     private static func clear(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields()
-        let found = try await call.operations.clearModel(call.caller)
+        let found = try await call.admin.clearModel(call.caller)
         return found.response(200, ["cleared": .bool(found.value)])
     }
 
     private static func check(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields()
-        await call.operations.checkExternalModels(call.caller)
+        await call.admin.checkExternalModels(call.caller)
         var external = [JSONValue]()
-        for embedder in call.operations.externalModels {
-            let refused = try await call.operations.refusedTexts(of: embedder.model.tag, call.caller)
+        for embedder in call.admin.externalModels {
+            let refused = try await call.admin.refusedTexts(of: embedder.model.tag, call.caller)
             external.append(
                 document(embedder).adding("refused_count", .integer(Int64(refused.count)))
                     .adding("refused", .array(refused.texts.map { document($0) })))
         }
-        let status = await call.operations.status(call.caller)
+        let status = await call.admin.status(call.caller)
         return APIResponse(200, document(status, call).adding("external", .array(external)), at: nil)
     }
 
@@ -99,7 +99,7 @@ enum ModelRoutes {
         }
         return [
             "answering": .nullable(call.operations.vectorModel?.tag), "current": .nullable(status.models.current),
-            "external": .array(call.operations.externalModels.map { document($0) }),
+            "external": .array(call.admin.externalModels.map { document($0) }),
             "hint": .nullable(call.operations.modelHint),
             "next": .nullable(status.models.next), "next_vectors": status.nextVectors.map(NodeRoutes.document) ?? .null,
             "nodes": .array(nodes), "warnings": .strings(status.modelWarnings),

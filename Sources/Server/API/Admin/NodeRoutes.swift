@@ -41,8 +41,8 @@ enum NodeRoutes {
     ]
 
     private static func status(_ call: RouteCall) async throws -> APIResponse {
-        let unreadiness = await call.operations.unreadiness()
-        let status = await call.operations.status(call.caller)
+        let unreadiness = await call.admin.unreadiness()
+        let status = await call.admin.status(call.caller)
         let federation = await federationDocument(call)
         let tls = status.transport?.document ?? .null
         var body: JSONValue = [
@@ -53,7 +53,7 @@ enum NodeRoutes {
             "elections": .array(status.leaders.elections.map(\.document)),
             "health": document(status.health, unreadiness),
             "leader_state": status.leaders.state?.document ?? .null,
-            "federation": federation, "keys": call.operations.authStatus.json,
+            "federation": federation, "keys": call.operations.authenticator.authStatus.json,
             "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
@@ -65,11 +65,11 @@ enum NodeRoutes {
             "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
         ]
         if try call.query.bool("contents") == true {
-            let sizes = try await call.operations.contentBytes(call.caller).sorted { $0.key < $1.key }
+            let sizes = try await call.admin.contentBytes(call.caller).sorted { $0.key < $1.key }
             body = body.adding("contents", sizes.reduce([:] as JSONValue) { $0.adding($1.key, .integer($1.value)) })
         }
-        guard let shard = call.operations.shardStatus else { return .json(200, body.encoded()) }
-        if call.caller.permissions.contains(.admin), let problem = await call.operations.policyProblem() {
+        guard let shard = call.operations.fleetView.shardStatus else { return .json(200, body.encoded()) }
+        if call.caller.permissions.contains(.admin), let problem = await call.coordinator.policyProblem() {
             body = body.adding("policy_problem", .string(problem))
         }
         return .json(200, body.adding("shard", FleetRoutes.document(shard)).encoded())
@@ -165,8 +165,8 @@ enum NodeRoutes {
         var text = start
         call.counters.write(to: &text)
         text.family("mneme_ready", .gauge, "1 while /readyz responds with 200.")
-        text.sample("mneme_ready", await call.operations.unreadiness() == nil ? 1 : 0)
-        call.operations.authStatus.write(to: &text)
+        text.sample("mneme_ready", await call.admin.unreadiness() == nil ? 1 : 0)
+        call.operations.authenticator.authStatus.write(to: &text)
         write(await call.operations.peerViews(call.caller), to: &text)
         if let totals = await call.operations.recordTotals(call.caller) {
             text.family("mneme_records", .gauge, "Records stored, including absent ones that await removal.")
@@ -174,7 +174,7 @@ enum NodeRoutes {
             text.family("mneme_record_bytes", .gauge, "Size of the values and texts of those records.")
             text.sample("mneme_record_bytes", totals.bytes)
         }
-        text.append(await call.operations.metricsText(call.caller))
+        text.append(await call.admin.metricsText(call.caller))
         return APIResponse(
             status: 200, headers: APIHeaders([("content-type", PrometheusText.contentType)]), body: text.bytes)
     }
@@ -210,10 +210,10 @@ enum NodeRoutes {
 
     private static func digests(_ call: RouteCall) async throws -> APIResponse {
         let wantsTables = try call.query.bool("tables") ?? false
-        let recent = try call.operations.recentDigests(call.caller)
+        let recent = try call.admin.recentDigests(call.caller)
         var lists = ["recent": ListMember(recent) { [.number($0.index), .string(hexadecimal($0.digest))] }]
         guard wantsTables else { return try await call.response([:], lists: lists, at: nil) }
-        let tables = try await call.operations.tableDigests(call.caller)
+        let tables = try await call.admin.tableDigests(call.caller)
         lists["tables"] = ListMember(tables.value) {
             ["digest": .string(hexadecimal($0.digest)), "rows": .integer(Int64($0.rows)), "table": .string($0.table)]
         }
@@ -221,7 +221,7 @@ enum NodeRoutes {
     }
 
     private static func rowDigests(_ call: RouteCall) async throws -> APIResponse {
-        let found = try await call.operations.rowDigests(
+        let found = try await call.admin.rowDigests(
             of: call.parameter, offset: call.query.unsigned("offset") ?? 0, limit: call.query.unsigned("limit"),
             call.caller)
         let rows = ListMember(found.value) { .strings([$0.key, hexadecimal($0.digest)]) }

@@ -22,7 +22,7 @@ enum ProbeRoutes {
 
     private static func ready(_ call: RouteCall) async throws -> APIResponse {
         let allowsBusy = try call.query.bool("allow_busy") == true
-        guard let cause = await call.operations.unreadiness(), cause != .busy || !allowsBusy else {
+        guard let cause = await call.admin.unreadiness(), cause != .busy || !allowsBusy else {
             return APIResponse(200, ["status": "ok"])
         }
         return APIResponse(

@@ -39,20 +39,20 @@ enum FleetRoutes {
 
     private static func status(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields()
-        return APIResponse(200, try await document(call.operations.fleetOverview(call.caller)))
+        return APIResponse(200, try await document(call.coordinator.fleetOverview(call.caller)))
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["name", "addresses"], needsBody: true)
         let name = try fields.requiredText("name")
-        return try await call.operations.foundFleet(as: name, at: fields.requiredTexts("addresses"), call.caller)
+        return try await call.coordinator.foundFleet(as: name, at: fields.requiredTexts("addresses"), call.caller)
             .response(200, ["name": .string(name)])
     }
 
     private static func add(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["name", "addresses", "key", "dry_run"], needsBody: true)
         let name = try fields.requiredText("name")
-        return try await call.operations.addShard(
+        return try await call.coordinator.addShard(
             name, at: fields.requiredTexts("addresses"), key: fields.optionalText("key").map(WrittenText.trimmed),
             isDryRun: fields.optionalBool("dry_run") == true, call.caller
         ).response(200, ["name": .string(name)])
@@ -69,13 +69,13 @@ enum FleetRoutes {
             guard !isEmpty, !isForced, key == nil else {
                 throw APIFailure.badRequest("discard replaces nothing; leave out empty, force and key")
             }
-            warnings = try await call.operations.discardStrayRows(of: name, at: addresses, call.caller)
+            warnings = try await call.coordinator.discardStrayRows(of: name, at: addresses, call.caller)
         } else if isEmpty {
-            warnings = try await call.operations.replaceLostShard(
+            warnings = try await call.coordinator.replaceLostShard(
                 name, at: addresses, key: key, isForced: isForced, call.caller)
         } else {
             guard key == nil else { throw APIFailure.badRequest("a restored cluster needs no key; leave it out") }
-            warnings = try await call.operations.replaceShard(name, at: addresses, isForced: isForced, call.caller)
+            warnings = try await call.coordinator.replaceShard(name, at: addresses, isForced: isForced, call.caller)
         }
         return warnings.response(200, ["name": .string(name), "warnings": .strings(warnings.value)])
     }
@@ -83,7 +83,7 @@ enum FleetRoutes {
     private static func remove(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields(query: ["force"])
         let isForced = try call.query.bool("force") == true
-        return try await call.operations.removeShard(call.parameter, isForced: isForced, call.caller)
+        return try await call.coordinator.removeShard(call.parameter, isForced: isForced, call.caller)
             .response(200, ["name": .string(call.parameter)])
     }
 

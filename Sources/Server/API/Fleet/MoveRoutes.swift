@@ -22,7 +22,7 @@ enum MoveRoutes {
         Route(
             "PUT", "/fleet/v1/hold", .admin, hold, id: "holdMoves", tag: .moves,
             summary: "Keep moves from beginning for a time, as a backup does",
-            body: ["ttl_seconds": .count.range(1...MemoryOperations.holdSecondsMax), "name?": .text],
+            body: ["ttl_seconds": .count.range(1...FleetCoordinator.holdSecondsMax), "name?": .text],
             responses: [200: ["name": .text, "expires_at": .text, "running_move": .count.orNull]]),
         Route(
             "DELETE", "/fleet/v1/hold", .admin, release, id: "releaseHold", tag: .moves, summary: "End a hold on moves",
@@ -37,7 +37,7 @@ enum MoveRoutes {
             to: fields.requiredText("to"))
         let subtree = try request.subtree()
         if try fields.optionalBool("dry_run") == true {
-            let (source, survey) = try await call.operations.surveyMove(request, call.caller)
+            let (source, survey) = try await call.coordinator.surveyMove(request, call.caller)
             var object = names(subtree, from: source, to: request.target)
             object["dry_run"] = true
             object["memories"] = .count(survey.memories)
@@ -48,7 +48,7 @@ enum MoveRoutes {
             object["warnings"] = .strings(survey.warnings)
             return APIResponse(200, .object(object))
         }
-        if let move = try await call.operations.beginMove(request, call.caller) {
+        if let move = try await call.coordinator.beginMove(request, call.caller) {
             return APIResponse(202, .object(document(move)))
         }
         var object = names(subtree, from: request.target, to: request.target)
@@ -59,7 +59,7 @@ enum MoveRoutes {
     }
 
     private static func show(_ call: RouteCall) async throws -> APIResponse {
-        let report = try await call.operations.move(number(call), call.caller)
+        let report = try await call.coordinator.move(number(call), call.caller)
         var object = document(report.move)
         if let phase = report.phase { object["phase"] = .string("\(phase)") }
         if let items = report.copiedItems { object["copied_items"] = .number(items) }
@@ -67,14 +67,14 @@ enum MoveRoutes {
     }
 
     private static func abort(_ call: RouteCall) async throws -> APIResponse {
-        APIResponse(200, .object(document(try await call.operations.abortMove(number(call), call.caller))))
+        APIResponse(200, .object(document(try await call.coordinator.abortMove(number(call), call.caller))))
     }
 
     private static func hold(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["ttl_seconds", "name"], needsBody: true)
         guard let seconds = try fields.optionalUnsigned("ttl_seconds") else { throw fields.missing("ttl_seconds") }
         let name = try fields.optionalText("name") ?? defaultHold
-        let (until, running) = try await call.operations.holdMoves(named: name, seconds: seconds, call.caller)
+        let (until, running) = try await call.coordinator.holdMoves(named: name, seconds: seconds, call.caller)
         return APIResponse(
             200,
             [
@@ -86,7 +86,7 @@ enum MoveRoutes {
     private static func release(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields(query: ["name"])
         let name = try call.query.text("name") ?? defaultHold
-        return APIResponse(200, ["released": .bool(try await call.operations.releaseHold(named: name, call.caller))])
+        return APIResponse(200, ["released": .bool(try await call.coordinator.releaseHold(named: name, call.caller))])
     }
 
     private static func number(_ call: RouteCall) throws -> UInt64 {

@@ -32,7 +32,7 @@ extension ShardEnvelope {
     }
 }
 
-extension MemoryOperations {
+extension FleetView {
     /// Returns the verified envelope of a request from another shard. It needs only the request's head.
     func envelope(of request: APIRequest) -> ShardEnvelope? {
         request.headers[ShardEnvelope.header].flatMap {

@@ -52,7 +52,7 @@ enum ApprovalRoutes {
 
     private static func pending(_ call: RouteCall) async throws -> APIResponse {
         let cursor = try PageCursor.read(call.query)
-        let isByTime = call.operations.isInFleet
+        let isByTime = call.operations.fleetView.isInFleet
         let page = try await call.operations.pending(
             status: call.query.text("status"), limit: call.query.unsigned("limit"),
             before: isByTime ? nil : cursor??.pendingPosition(), after: isByTime ? cursor??.archivePosition() : nil,

@@ -139,7 +139,7 @@ enum HistoryRoutes {
             "outcome_bytes": .integer(capacity.outcomeBytes), "outcomes": .integer(capacity.outcomes),
             "stream_changes": .integer(capacity.streamChanges),
         ]
-        let warning = call.operations.oneShardWarning(call.caller).map(JSONValue.string)
+        let warning = call.operations.fleetView.oneShardWarning(call.caller).map(JSONValue.string)
         return limits.response(200, fields.adding("warning", warning))
     }
 

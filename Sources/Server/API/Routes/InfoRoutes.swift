@@ -25,7 +25,7 @@ enum InfoRoutes {
     ]
 
     private static func health(_ call: RouteCall) async throws -> APIResponse {
-        let isHealthy = await call.operations.isHealthy(call.caller)
+        let isHealthy = await call.admin.isHealthy(call.caller)
         return APIResponse(
             isHealthy ? 200 : 503,
             [
@@ -40,9 +40,9 @@ enum InfoRoutes {
     private static func metrics(_ call: RouteCall) async throws -> APIResponse {
         var text = PrometheusText()
         CompatibleMetrics.write(
-            counts: await call.operations.metricCounts(call.caller), await call.operations.status(call.caller),
+            counts: await call.admin.metricCounts(call.caller), await call.admin.status(call.caller),
             to: &text)
-        if let seconds = await call.operations.lastBackupSeconds(call.caller) {
+        if let seconds = await call.admin.lastBackupSeconds(call.caller) {
             let name = "mneme_backup_timestamp_seconds"
             text.family(name, .gauge, "When the newest verified backup was made, or 0 if there is none.")
             text.sample(name, seconds)

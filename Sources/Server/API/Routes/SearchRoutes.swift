@@ -63,7 +63,7 @@ enum SearchRoutes {
     private static func recall(
         _ text: String, _ fields: any RecallFields, _ call: RouteCall
     ) async throws -> APIResponse {
-        let recallQuery = try RecallQuery(context: text, fields, isInFleet: call.operations.isInFleet)
+        let recallQuery = try RecallQuery(context: text, fields, isInFleet: call.operations.fleetView.isInFleet)
         let explains = try fields.bool("explain") ?? false
         let wantsVersions = try fields.bool("versions") ?? false
         let found = try await call.operations.recall(

@@ -34,7 +34,8 @@ enum TransferRoutes {
 
     private static func export(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.export(call.caller, withRecords: call.query.bool("records") ?? true)
-        return try await response(found, warning: call.operations.oneShardWarning(ownersOnly: true, call.caller), call)
+        return try await response(
+            found, warning: call.operations.fleetView.oneShardWarning(ownersOnly: true, call.caller), call)
     }
 
     private static func exportSubtree(_ call: RouteCall) async throws -> APIResponse {

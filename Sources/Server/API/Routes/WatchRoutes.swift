@@ -27,7 +27,7 @@ enum WatchRoutes {
             guard let change else { return Array("event: progress\nid: \(position)\n\(progressData)\n".utf8) }
             return Array("id: \(position)\ndata: ".utf8) + document(change).encoded() + [0x0a, 0x0a]
         }
-        if call.operations.isInFleet {
+        if call.operations.fleetView.isInFleet {
             let watch = try await FleetWatch(call.operations, pattern, after: after, call.caller)
             return await stream(startingWith: event(watch.start, nil)) { body in
                 while !Task.isCancelled { try await body.write(watch.next(isStopping: isStopping, encode: event)) }

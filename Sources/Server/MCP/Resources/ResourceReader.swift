@@ -105,7 +105,7 @@ struct ResourceReader: Sendable {
     /// A position is a number, or in a fleet an object with a number for each shard.
     private func changes(of uris: [String], after position: JSONValue?) async throws -> (ChangeSummary, last: JSONValue)
     {
-        guard operations.isInFleet else {
+        guard operations.fleetView.isInFleet else {
             let changed = try await operations.changed(after: position?.integerValue.map { Int64($0) }, caller).value
             return (changed, .integer(changed.last))
         }

@@ -26,7 +26,8 @@ enum SearchTools {
             .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree, .filter.advanced,
         ]
     ) { call in
-        var query = try RecallQuery(context: call.requiredText("context"), call, isInFleet: call.operations.isInFleet)
+        var query = try RecallQuery(
+            context: call.requiredText("context"), call, isInFleet: call.operations.fleetView.isInFleet)
         query.namespace = call.name("namespace")
         query.limit = call.limit(10, max: 50)
         query.asAgent = call.caller.asAgent

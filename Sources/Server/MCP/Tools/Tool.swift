@@ -145,7 +145,7 @@ struct Tool: Sendable {
         let arguments = try ToolArguments(call.arguments, for: self)
         call.arguments = arguments.values
         call.caller = call.caller.viewing(from: call.name("as_agent"))
-        if effect == .reads, call.operations.isInFleet {
+        if effect == .reads, call.operations.fleetView.isInFleet {
             call.caller.allowMissingShards(partial: call.arguments[Property.partial.name]?.boolValue)
         }
         let warnings = RequestWarnings()

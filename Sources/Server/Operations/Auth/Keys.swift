@@ -30,10 +30,10 @@ extension MemoryOperations {
         for agent: String, grants: [Grant], limits: AccessKey.Limits, _ input: KeyInput, isGradual: Bool,
         isRelayed: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
-        try requireRoot(caller)
-        try await authorizeAdmin(caller)
+        try fleetView.requireRoot(caller)
+        try await authenticator.authorizeAdmin(caller)
         if caller.isKeyless, isRelayed || caller.address.map(options.auth.isOwnAddress) == false {
-            let place = shardName.map { "on a node of the root shard '\($0)'" } ?? "on the node's machine"
+            let place = fleetView.shardName.map { "on a node of the root shard '\($0)'" } ?? "on the node's machine"
             throw OperationError(.denied("the first key can only be created \(place), and not through a proxy"))
         }
         // An issuer's agent may be a prefix followed by a star.
@@ -48,7 +48,7 @@ extension MemoryOperations {
         template.limits = limits
         let made = try newKey(like: template, input, caller)
         if let provider = input.provider {
-            try requireUnusedAgents(for: made.key)
+            try authenticator.requireUnusedAgents(for: made.key)
             try await requireUsable(provider, caller)
         }
         return try await submit(.create(made.key, isGradual: isGradual), making: made, caller)
@@ -88,22 +88,22 @@ extension MemoryOperations {
 
     /// Sets whether the cluster requires authentication. Requires admin permission.
     public func requireKeys(_ isRequired: Bool, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
-        try requireRoot(caller)
-        try await authorizeAdmin(caller)
+        try fleetView.requireRoot(caller)
+        try await authenticator.authorizeAdmin(caller)
         return try await submitCounting(.key(.require(isRequired)), caller, needs: .admin, at: now())
     }
 
     /// Lists the access keys in this node's key ring. Requires admin permission.
     public func keys(_ caller: Caller) async throws(OperationError) -> [AccessKey] {
-        try await authorizeAdmin(caller)
+        try await authenticator.authorizeAdmin(caller)
         return service.keyRing().keys
     }
 
     /// Returns the caller's own key, or nil if the caller did not authenticate with a cluster key.
     public func ownKey(_ caller: Caller) async throws(OperationError) -> AccessKey? {
         try await barrier(caller.consistency, caller)
-        try reauthenticate(caller)
-        return service.keyRing().permit(for: verifiedCredential(of: caller))?.key
+        try authenticator.reauthenticate(caller)
+        return service.keyRing().permit(for: authenticator.verifiedCredential(of: caller))?.key
     }
 
     /// Returns one page of the audit log, limited to the namespaces that the caller may audit.
@@ -114,20 +114,20 @@ extension MemoryOperations {
         if let id = requested.id, requested.namespace == nil, caller.permissions.contains(.read) {
             try await requireHolder(of: IDSearch(.erasable, [id]), caller)
         } else if requested.namespace != nil || namespaces != nil {
-            try requireOnlyShard(within: .subtree(pattern: requested.namespace), for: .audit, caller)
+            try fleetView.requireOnlyShard(within: .subtree(pattern: requested.namespace), for: .audit, caller)
         }
         var audit = requested
         audit.limit = min(max(1, requested.limit), PageLimits.rowsMax)
         let page = try await query("audit", caller, needs: .audit) { [audit] (reader, _) throws(StoreError) in
             try reader.restricted(to: namespaces).audit(audit)
         }
-        guard isTrusted(caller) else { throw authenticationFailure() }
+        guard authenticator.isTrusted(caller) else { throw authenticator.authenticationFailure() }
         return page
     }
 
     private func key(_ id: String, _ caller: Caller) async throws(OperationError) -> AccessKey {
-        try requireRoot(caller)
-        try await authorizeAdmin(caller)
+        try fleetView.requireRoot(caller)
+        try await authenticator.authorizeAdmin(caller)
         // The error does not echo the id, because the caller may have passed a secret by mistake.
         guard let bytes = [UInt8](hexadecimal: id, count: 8), let permit = service.keyRing().permits[KeyID(hash: bytes)]
         else {
@@ -152,7 +152,7 @@ extension MemoryOperations {
                 throw .invalid(
                     "secret_sha256 is required with an Idempotency-Key, because a generated secret is never stored")
             }
-            let secret = Credentials.generateSecret()
+            let secret = PresentedCredentials.generateSecret()
             made.secret = secret
             made.key.kind = .secret
             made.key.hash = SHA256Digest.of(Array(secret.utf8))
@@ -198,7 +198,7 @@ extension MemoryOperations {
         let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
         try await requireLevel(level, for: feature, caller)
         // A shard that cannot read one setting gets no later ones, including revocations.
-        if let fleet = service.fleet(), providersLevel < level {
+        if let fleet = service.fleet(), authenticator.providersLevel < level {
             let shards = await askOthers(of: fleet, within: Self.spreadMilliseconds) {
                 DescribeCall(timeoutMilliseconds: $0)
             }
@@ -209,8 +209,11 @@ extension MemoryOperations {
             }
         }
         guard provider.keySet == nil else { return }
-        await signingKeys.fetch(provider.issuer, on: .creation)?.value
-        try check(signingKeys.problem(of: provider.issuer).map { "cannot get the provider's signing keys: \($0)" })
+        await authenticator.signingKeys.fetch(provider.issuer, on: .creation)?.value
+        try check(
+            authenticator.signingKeys.problem(of: provider.issuer).map {
+                "cannot get the provider's signing keys: \($0)"
+            })
     }
 }
 

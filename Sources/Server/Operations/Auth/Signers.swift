@@ -14,7 +14,7 @@ extension MemoryOperations {
         guard Ed25519.isAcceptable(publicKey: publicKey) else {
             throw .invalid("public_key is not a valid Ed25519 public key")
         }
-        try requireRoot(caller)
+        try fleetView.requireRoot(caller)
         let name = label.map { "\(agent)~\($0)" } ?? agent
         return try await submitCounting(.signer(SignerCommand(name: name, publicKey: publicKey)), caller, at: now())
             .with(name)
@@ -23,7 +23,7 @@ extension MemoryOperations {
     /// Revokes a signer, so that new signatures from it are rejected. Signatures that were already verified remain
     /// valid.
     public func revokeSigner(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
-        try requireRoot(caller)
+        try fleetView.requireRoot(caller)
         return try await submitCounting(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
     }
 

@@ -72,7 +72,7 @@ final class AuthCounters: Sendable {
     }
 }
 
-extension MemoryOperations {
+extension Authenticator {
     public var authStatus: AuthStatus {
         let ring = service.keyRing()
         let keyless: [KeylessCaller] =
@@ -83,6 +83,6 @@ extension MemoryOperations {
             keyless: keyless.sorted { $0.lastNanoseconds > $1.lastNanoseconds },
             refusalCount: authCounters.refusalCount.load(ordering: .relaxed),
             limitedCount: rateLimiter.refusalCount.load(ordering: .relaxed),
-            providers: providerStatus, refusedTokens: tokenRefusals.recent(at: now().nanoseconds))
+            providers: providerStatus, refusedTokens: tokenRefusals.recent(at: options.clockNanoseconds()))
     }
 }

@@ -29,9 +29,7 @@ public struct AuthOptions: Sendable {
 }
 
 /// The unverified API keys and client certificate that a request presents.
-///
-/// Not to be confused with `Credential`, the verified identity that is written to the log with a command.
-public struct Credentials: Sendable {
+public struct PresentedCredentials: Sendable {
     /// The prefix of every secret that Mneme generates. While keys are optional, an unknown secret is ignored, because
     /// some clients always send a placeholder. An unknown secret with this prefix is rejected instead.
     public static let secretPrefix = "mneme_"
@@ -57,7 +55,7 @@ public struct Credentials: Sendable {
     }
 }
 
-extension MemoryOperations {
+extension Authenticator {
     /// Returns whether this node rejects callers without a key, according to its configuration and `ring`.
     func requiresAuthentication(_ ring: KeyRing) -> Bool {
         ring.mode == .required || options.auth.requiresKeys || options.auth.sharedKeyHash != nil
@@ -65,14 +63,14 @@ extension MemoryOperations {
 
     /// Returns whether `credentials` cannot affect the caller's permissions, in which case `authenticate` need not be
     /// called.
-    public func canSkipAuthentication(for credentials: Credentials) -> Bool {
+    public func canSkipAuthentication(for credentials: PresentedCredentials) -> Bool {
         let ring = service.keyRing()
         return ring.mode == .open && !requiresAuthentication(ring) && !credentials.hasMnemeSecret
     }
 
     /// Returns whether `authenticate` would accept `credentials` with the keys that this node has now. It does not wait
     /// and counts nothing.
-    public func recognizes(_ credentials: Credentials) -> Bool {
+    public func recognizes(_ credentials: PresentedCredentials) -> Bool {
         let ring = service.keyRing()
         let hashes = credentials.secrets.map { SHA256Digest.of(Array($0.utf8)) }
         if let shared = options.auth.sharedKeyHash, hashes.contains(where: { SHA256Digest.areEqual(shared, $0) }) {
@@ -84,14 +82,14 @@ extension MemoryOperations {
         if found.isEmpty, !credentials.hasMnemeSecret, let permit = credentials.certificatePermit(in: ring) {
             found = [permit]
         }
-        guard found.isEmpty else { return found.contains { $0.key.isActive(at: now().nanoseconds) } }
+        guard found.isEmpty else { return found.contains { $0.key.isActive(at: options.clockNanoseconds()) } }
         return !refusesUnknown(credentials, ring)
     }
 
     /// Returns whether credentials that match no key are refused, instead of being ignored.
-    private func refusesUnknown(_ credentials: Credentials, _ ring: KeyRing) -> Bool {
+    private func refusesUnknown(_ credentials: PresentedCredentials, _ ring: KeyRing) -> Bool {
         requiresAuthentication(ring) || (ring.mode != .open && credentials.hasMnemeSecret)
-            || (credentials.hasJWT && !ring.activeProviders(at: now().nanoseconds).isEmpty)
+            || (credentials.hasJWT && !ring.activeProviders(at: options.clockNanoseconds()).isEmpty)
     }
 
     /// Verifies a request's credentials, and returns the caller with its identity and permissions set.
@@ -103,7 +101,7 @@ extension MemoryOperations {
     ///   - access: The permissions that the request will need.
     /// - Throws: An authentication failure (HTTP 401), an agent id mismatch (403) or a rate limit error (429).
     public func authenticate(
-        _ unverified: Caller, with credentials: Credentials, for access: Access
+        _ unverified: Caller, with credentials: PresentedCredentials, for access: Access
     ) async throws(OperationError) -> Caller {
         var ring = service.keyRing()
         if let known = try await identify(unverified, with: credentials, for: access, ring) { return known }
@@ -124,16 +122,17 @@ extension MemoryOperations {
         if refusesUnknown(credentials, ring) {
             var failure = authenticationFailure()
             failure.cause = .refused(.notAdmitted, detail: credentials.unknownTokenText)
-            tokenRefusals.record(failure, from: unverified.address, at: now().nanoseconds, logger: options.logger)
+            tokenRefusals.record(
+                failure, from: unverified.address, at: options.clockNanoseconds(), logger: options.logger)
             throw failure
         }
-        if ring.mode == .optional { authCounters.recordKeyless(unverified, at: now().nanoseconds) }
+        if ring.mode == .optional { authCounters.recordKeyless(unverified, at: options.clockNanoseconds()) }
         return unverified
     }
 
     /// Looks up the credentials in `ring`. Returns nil if none is known, and throws if they are revoked or expired.
     private func identify(
-        _ unverified: Caller, with credentials: Credentials, for access: Access, _ ring: KeyRing
+        _ unverified: Caller, with credentials: PresentedCredentials, for access: Access, _ ring: KeyRing
     ) async throws(OperationError) -> Caller? {
         var caller = unverified
         var found = [Permit]()
@@ -148,7 +147,7 @@ extension MemoryOperations {
         do {
             if found.isEmpty, let permit = try await tokenPermit(credentials, in: ring, caller) { found = [permit] }
         } catch {
-            tokenRefusals.record(error, from: caller.address, at: now().nanoseconds, logger: options.logger)
+            tokenRefusals.record(error, from: caller.address, at: options.clockNanoseconds(), logger: options.logger)
             authCounters.recordRefusal()
             throw error
         }
@@ -163,10 +162,10 @@ extension MemoryOperations {
             if let permit = credentials.certificatePermit(in: ring) { found = [permit] }
         }
         guard !found.isEmpty else { return nil }
-        let now = now().nanoseconds
+        let now = options.clockNanoseconds()
         guard let permit = found.first(where: { $0.key.isActive(at: now) }) else { throw authenticationFailure() }
         // Monitoring goes on, because it shows the cause.
-        if access != .monitor { try requireFreshKeys() }
+        if access != .monitor { try fleetView.requireFreshKeys() }
         caller.identity = .key(permit)
         caller.permissions = unverified.permissions.intersection(permit.permissions)
         // In a sync request the name is not a claim of authorship. It only selects the record of how far the sender has
@@ -190,7 +189,7 @@ extension MemoryOperations {
     /// Checks the caller against this node's latest keys, and throws if it would no longer be authenticated.
     func reauthenticate(_ caller: Caller) throws(OperationError) {
         guard isAuthenticated(caller) else { throw authenticationFailure() }
-        if caller.permit != nil { try requireFreshKeys() }
+        if caller.permit != nil { try fleetView.requireFreshKeys() }
     }
 
     func isAuthenticated(_ caller: Caller) -> Bool {
@@ -199,7 +198,7 @@ extension MemoryOperations {
         case .shared, .peer: return true
         case .key(let permit):
             guard let current = service.keyRing().permits[permit.id]?.key else { return false }
-            let now = now().nanoseconds
+            let now = options.clockNanoseconds()
             return current.isActive(at: now) && permit.key.isActive(at: now)
                 && current.createdNanoseconds == permit.key.createdNanoseconds
         }
@@ -256,7 +255,7 @@ extension MemoryOperations {
 
     /// Returns "revoked", "expired" or "valid" for the key at the current time.
     public func state(of key: AccessKey) -> String {
-        key.isRevoked ? "revoked" : key.isActive(at: now().nanoseconds) ? "valid" : "expired"
+        key.isRevoked ? "revoked" : key.isActive(at: options.clockNanoseconds()) ? "valid" : "expired"
     }
 
     func identity(of credential: Credential, _ caller: Caller) async throws(OperationError) -> Caller.Identity {
@@ -268,12 +267,13 @@ extension MemoryOperations {
             if requiresAuthentication(service.keyRing()) { throw authenticationFailure() }
             return .keyless
         case .key:
-            try requireFreshKeys()
+            try fleetView.requireFreshKeys()
             if service.keyRing().permit(for: credential) == nil { try await barrier(.linearizable, caller) }
             guard let permit = service.keyRing().permit(for: credential) else {
-                throw .unavailable("shard '\(shardName ?? "")' has not received this key from the root yet; try again")
+                throw .unavailable(
+                    "shard '\(fleetView.shardName ?? "")' has not received this key from the root yet; try again")
             }
-            guard permit.key.isActive(at: now().nanoseconds) else { throw authenticationFailure() }
+            guard permit.key.isActive(at: options.clockNanoseconds()) else { throw authenticationFailure() }
             return .key(permit)
         }
     }

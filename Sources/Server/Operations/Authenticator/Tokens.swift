@@ -92,10 +92,10 @@ final class VerifiedTokens: Sendable {
     }
 }
 
-extension MemoryOperations {
+extension Authenticator {
     /// Returns the permit of the first token whose issuer is in `ring`. Any other token may be meant for a proxy.
     /// - Throws: An authentication failure that says what is wrong with that token.
-    func tokenPermit(_ credentials: Credentials, in ring: KeyRing) throws(OperationError) -> Permit? {
+    func tokenPermit(_ credentials: PresentedCredentials, in ring: KeyRing) throws(OperationError) -> Permit? {
         let providers = providerTokens(ring)
         for text in credentials.secrets {
             do throws(OperationError) {
@@ -121,7 +121,7 @@ extension MemoryOperations {
 
     /// Like `tokenPermit(_:in:)`, but does not refuse a provider's token for signing keys or rules that are outdated.
     func tokenPermit(
-        _ credentials: Credentials, in ring: KeyRing, _ caller: Caller
+        _ credentials: PresentedCredentials, in ring: KeyRing, _ caller: Caller
     ) async throws(OperationError) -> Permit? {
         do { return try tokenPermit(credentials, in: ring) } catch {
             let tokens = credentials.secrets.compactMap(JSONWebToken.init)
@@ -140,7 +140,7 @@ extension MemoryOperations {
     }
 
     private func providerTokens(_ ring: KeyRing) -> ProviderTokens {
-        ProviderTokens(ring, signingKeys, nowNanoseconds: now().nanoseconds)
+        ProviderTokens(ring, signingKeys, nowNanoseconds: options.clockNanoseconds())
     }
 
     private func verify(_ sent: JSONWebToken, in ring: KeyRing) throws(OperationError) -> Credential? {
@@ -162,7 +162,7 @@ extension MemoryOperations {
                     + "to accept another, use 'mneme keys create --provider'")
         }
         var credential = Credential(.key(issuer.id))
-        let token = try Token(claims: sent.claims, nowNanoseconds: now().nanoseconds)
+        let token = try Token(claims: sent.claims, nowNanoseconds: options.clockNanoseconds())
         guard issuer.key.issues(for: token.agentID) else {
             throw .invalid("its issuer signs for '\(issuer.key.agentID)', but its sub is '\(token.agentID)'")
         }
@@ -171,7 +171,7 @@ extension MemoryOperations {
     }
 
     private func activePermit(for credential: Credential, in ring: KeyRing) throws(OperationError) -> Permit {
-        let now = now().nanoseconds
+        let now = options.clockNanoseconds()
         if let end = credential.token?.expiryNanoseconds, end <= now { throw Token.expired(at: end) }
         guard let permit = ring.permit(for: credential), permit.key.isActive(at: now) else {
             throw .invalid("its issuer's key \(credential.kind.name) has expired or was revoked")
@@ -180,7 +180,7 @@ extension MemoryOperations {
     }
 }
 
-extension Credentials {
+extension PresentedCredentials {
     /// Whether a secret has the form of a token for Mneme. The signature is not checked.
     var hasToken: Bool { secrets.contains { JSONWebToken($0)?.claims["grants"] != nil } }
 

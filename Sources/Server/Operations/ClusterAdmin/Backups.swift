@@ -18,22 +18,24 @@ public protocol BackupSource: Sendable {
     func copy(for client: (any WaitingClient)?) async throws(ServiceError) -> any StateCopy
 }
 
-extension MemoryOperations {
+extension ClusterAdmin {
     /// Returns a copy that includes every write acknowledged before this call, regardless of the caller's consistency
     /// level.
     public func backup(_ caller: Caller) async throws(OperationError) -> any StateCopy {
         // A backup contains all key hashes and webhook secrets.
-        try await authorizeAdmin(caller)
+        try await operations.authenticator.authorizeAdmin(caller)
         guard let backups else {
             throw OperationError(.conflict("backups are not available on this node"))
         }
-        do { return try await backups.copy(for: caller.client) } catch { throw failure(error, during: "backup") }
+        do { return try await backups.copy(for: caller.client) } catch {
+            throw operations.failure(error, during: "backup")
+        }
     }
 
     /// Returns when the newest verified backup was made, in seconds since 1970. It is 0 if there is none, and nil if
     /// the read fails.
     public func lastBackupSeconds(_ caller: Caller) async -> Int64? {
-        await readIfPossible("backup", caller, isBrief: true) { (reader) throws(StoreError) -> Int64 in
+        await operations.readIfPossible("backup", caller, isBrief: true) { (reader) throws(StoreError) -> Int64 in
             guard let value = try reader.register(BackupManifest.registerKey)?.value else { return 0 }
             // A client may have stored any bytes in the register, and those describe no backup.
             let time = (try? JSONValue.parse(value))?["created_at"]?.stringValue
@@ -45,11 +47,11 @@ extension MemoryOperations {
     public func chunk(
         of copy: any StateCopy, atBytes offset: Int, _ caller: Caller
     ) async throws(OperationError) -> [UInt8] {
-        try reauthenticate(caller)
+        try operations.authenticator.reauthenticate(caller)
         let count = min(copy.manifest.stateBytes - offset, 4 * PageLimits.chunkBytes)
         caller.ticket?.spend(bytes: count)
         do { return try await copy.read(atBytes: offset, count: count) } catch {
-            throw failure(error, during: "backup")
+            throw operations.failure(error, during: "backup")
         }
     }
 }

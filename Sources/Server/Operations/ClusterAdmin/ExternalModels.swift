@@ -3,7 +3,7 @@
 import MnemeCrypto
 import MnemeHTTPClient
 
-extension MemoryOperations {
+extension ClusterAdmin {
     /// Clients give up on a request after ten seconds.
     private static let firstAnswerMilliseconds = 8_000
     private static let checkTime = Duration.seconds(2)
@@ -11,7 +11,7 @@ extension MemoryOperations {
     private static let refusedListedMax = 1_000
 
     /// The external models that this node has loaded: the current one and the next.
-    public var externalModels: [ExternalEmbedder] { options.externalModels() }
+    public var externalModels: [ExternalEmbedder] { operations.options.externalModels() }
 
     /// Switches the cluster to a model behind an OpenAI-compatible endpoint, once this node has had a vector from it.
     /// If the cluster has already chosen that model, its vectors are kept, and only the way to reach it changes.
@@ -20,14 +20,14 @@ extension MemoryOperations {
         _ requested: ExternalModel, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
-        try requireRoot(caller)
+        try operations.fleetView.requireRoot(caller)
         var model = try Self.validated(requested)
-        try await requireLevel(FeatureLevel.externalVectors, for: "an external model", caller)
-        guard let environment = options.embeddingEnvironment else {
+        try await operations.requireLevel(FeatureLevel.externalVectors, for: "an external model", caller)
+        guard let environment = operations.options.embeddingEnvironment else {
             let reason = "embeddings are off on this node; restart it without --no-embeddings and MNEME_EMBEDDINGS=off"
             throw OperationError(.conflict(reason))
         }
-        try await barrier(.linearizable, caller)
+        try await operations.barrier(.linearizable, caller)
         try await identify(&model, environment, caller)
         let same = await service.status().models.external.first {
             ($0.name, $0.queryPrefix, $0.documentPrefix) == (model.name, model.queryPrefix, model.documentPrefix)
@@ -35,7 +35,8 @@ extension MemoryOperations {
         }
         model.fingerprint = same?.fingerprint ?? model.fingerprint
         model.tag = same?.tag ?? Self.tag(of: model)
-        let found = try await submitCounting(.model(.choice(.external(model))), caller, needs: .admin, at: now())
+        let found = try await operations.submitCounting(
+            .model(.choice(.external(model))), caller, needs: .admin, at: operations.now())
         let warning = found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil
         return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0, warning: warning))
     }
@@ -117,7 +118,7 @@ extension MemoryOperations {
                 (try reader.refusedCount(of: tag), try reader.refusedTexts(of: tag, limit: limit))
             }
         } catch {
-            throw failure(error, during: "refused texts")
+            throw operations.failure(error, during: "refused texts")
         }
     }
 

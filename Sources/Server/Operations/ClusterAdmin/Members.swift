@@ -1,8 +1,8 @@
 /// Operations on cluster membership and leadership.
-extension MemoryOperations {
+extension ClusterAdmin {
     /// Returns this node's local view of the membership.
     public func membership(_ caller: Caller) async -> MembershipView {
-        await cluster?.membership()
+        await operations.cluster?.membership()
             ?? MembershipView(
                 clusterName: "", nodeID: 0, term: 0, leaderID: nil, isJoint: false, nextFreeID: 1, featureLevel: 0,
                 members: [])
@@ -13,12 +13,12 @@ extension MemoryOperations {
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
         // A membership change is not a store command, so the state machine does not check the caller's key.
-        do { try await reauthenticateAfterBarrier(caller) } catch {
+        do { try await operations.authenticator.reauthenticateAfterBarrier(caller) } catch {
             guard case .service(.unavailable(let cause)) = error.reason else { throw error }
             throw OperationError(.cluster(.unavailable("the membership cannot be changed: \(cause)")))
         }
         try caller.authorize(.admin)
-        try await requireResidency(ofNew: plan.add)
+        try await operations.requireResidency(ofNew: plan.add)
         let cluster = try authorizedCluster(for: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
         do { return try await cluster.change(plan, waitMilliseconds: wait) } catch {
@@ -33,7 +33,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> TransferOutcome {
         // Skip the read barrier for callers without a key. They have nothing that could have been revoked, and a node
         // that cannot apply entries must still be able to transfer leadership.
-        if caller.permit != nil { try await reauthenticateAfterBarrier(caller) }
+        if caller.permit != nil { try await operations.authenticator.reauthenticateAfterBarrier(caller) }
         let cluster = try authorizedCluster(for: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
         do { return try await cluster.transfer(to: target, waitMilliseconds: wait) } catch {
@@ -43,7 +43,7 @@ extension MemoryOperations {
 
     private func authorizedCluster(for caller: Caller) throws(OperationError) -> any ClusterService {
         try caller.authorize(.admin)
-        guard let cluster else {
+        guard let cluster = operations.cluster else {
             throw OperationError(.cluster(.unavailable("membership changes are not available on this node")))
         }
         return cluster

@@ -27,7 +27,7 @@ struct ModelFilesCall: ShardCall {
     }
 }
 
-extension MemoryOperations {
+extension ClusterAdmin {
     private static let modelFilesMilliseconds = 2_000
     /// How many shards one warning describes.
     private static let describedShardsMax = 5
@@ -44,13 +44,13 @@ extension MemoryOperations {
         _ name: String, isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
-        try requireRoot(caller)
-        guard try await hasLevel(FeatureLevel.embeddingModels, caller) else {
+        try operations.fleetView.requireRoot(caller)
+        guard try await operations.hasLevel(FeatureLevel.embeddingModels, caller) else {
             let reason =
                 "choosing a model needs feature level \(FeatureLevel.embeddingModels), which not all members have yet"
             throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
         }
-        try await barrier(.linearizable, caller)
+        try await operations.barrier(.linearizable, caller)
         let tag = try Self.tag(named: name, await service.status())
         let deadline =
             ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.modelReportWaitMilliseconds))
@@ -62,8 +62,8 @@ extension MemoryOperations {
             do { try await Task.sleep(for: .milliseconds(100)) } catch { throw OperationError(.conflict(problem)) }
             warning = await missingFilesWarning(forModel: tag)
         }
-        let found = try await submitCounting(
-            .model(.use(UseModelCommand(model: tag))), caller, needs: .admin, at: now())
+        let found = try await operations.submitCounting(
+            .model(.use(UseModelCommand(model: tag))), caller, needs: .admin, at: operations.now())
         if found.value > 0, let known = KnownModel.tagged(tag),
             let memory = await memoryWarning(dimension: known.dimension)
         {
@@ -86,7 +86,7 @@ extension MemoryOperations {
         let own = status.missingFilesWarning(forModel: tag)
         // Other shards can try an endpoint only once it has been chosen.
         guard let fleet = service.fleet(), status.models.external(tag) == nil else { return own }
-        var replies = await askOthers(of: fleet, within: Self.modelFilesMilliseconds) {
+        var replies = await operations.askOthers(of: fleet, within: Self.modelFilesMilliseconds) {
             ModelFilesCall(tag: tag, timeoutMilliseconds: $0)
         }
         replies[fleet.shardName] = ModelFilesCall.Reply(warning: own)
@@ -103,9 +103,10 @@ extension MemoryOperations {
     /// - Returns: Whether a model was chosen.
     public func clearModel(_ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try caller.authorize(.admin)
-        try requireRoot(caller)
-        try await requireLevel(FeatureLevel.externalVectors, for: "clearing the model", caller)
-        let found = try await submitCounting(.model(.choice(.clear)), caller, needs: .admin, at: now())
+        try operations.fleetView.requireRoot(caller)
+        try await operations.requireLevel(FeatureLevel.externalVectors, for: "clearing the model", caller)
+        let found = try await operations.submitCounting(
+            .model(.choice(.clear)), caller, needs: .admin, at: operations.now())
         return found.with(found.value > 0)
     }
 

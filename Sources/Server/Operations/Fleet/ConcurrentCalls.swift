@@ -24,8 +24,8 @@ extension MemoryOperations {
     /// Makes a call on each of several shards, a bounded number at once.
     /// - Parameter isEnough: Is given each result as it arrives. If it returns true, the other calls are cancelled.
     /// - Returns: The results, ordered by shard.
-    func ask<Call: ShardCall>(
-        each calls: [String: Call], as caller: @Sendable (String) -> Caller,
+    func askEach<Call: ShardCall>(
+        _ calls: [String: Call], as caller: @Sendable (String) -> Caller,
         until isEnough: (ShardResult<Call.Reply>) -> Bool = { _ in false }
     ) async -> [ShardResult<Call.Reply>] {
         await askUntyped(each: calls, as: caller, until: { isEnough($0.typed()) }).map { $0.typed() }
@@ -67,8 +67,8 @@ extension MemoryOperations {
     }
 
     /// Makes a call on several nodes of a shard at once, and returns the replies that arrive, named by their addresses.
-    func ask<Call: ShardCall>(
-        nodesOf shard: String, at addresses: [String], _ call: Call
+    func askNodes<Call: ShardCall>(
+        of shard: String, at addresses: [String], _ call: Call
     ) async -> [ShardPart<Call.Reply>] {
         await withTaskGroup(of: [ShardPart<Call.Reply>].self) { group in
             for address in addresses {
@@ -88,16 +88,19 @@ extension MemoryOperations {
         }
     }
 
+    /// How long a change of the settings waits for the other shards.
+    static let spreadMilliseconds = 3_000
+
     /// Makes a call on every other shard, and returns the replies that arrive in time.
     /// - Parameter call: Is given the milliseconds that are left.
     func askOthers<Call: ShardCall>(
         of fleet: FleetState, within milliseconds: Int, _ call: (Int) -> Call
     ) async -> [String: Call.Reply] {
-        await ask(each: fleet.otherShardNames, within: milliseconds, call)
+        await collectReplies(from: fleet.otherShardNames, within: milliseconds, call)
     }
 
-    func ask<Call: ShardCall>(
-        each shards: [String], within milliseconds: Int, _ call: (Int) -> Call
+    func collectReplies<Call: ShardCall>(
+        from shards: [String], within milliseconds: Int, _ call: (Int) -> Call
     ) async -> [String: Call.Reply] {
         let deadline = ContinuousClock.now + .milliseconds(milliseconds)
         return await withTaskGroup(of: ShardResult<Call.Reply>.self) { group in

@@ -15,7 +15,7 @@ struct EraseCopiesCall: ShardCall {
             try reader.requestIDs(storing: id, or: titles)
         }
         var confined = caller
-        (confined.routing.confinedShard, confined.routing.expectedEpoch) = (operations.shardName, nil)
+        (confined.routing.confinedShard, confined.routing.expectedEpoch) = (operations.fleetView.shardName, nil)
         for copy in (isHolder ? [id] : []) + requests.value {
             _ = try await operations.erase(id: copy, waitMilliseconds: 0, confined)
         }
@@ -52,7 +52,7 @@ extension MemoryOperations {
     /// Call this before the erasure on this shard, which drops the titles by which requests are found.
     /// - Returns: The shards that could not be asked.
     func eraseCopies(of id: String, _ caller: Caller) async throws(OperationError) -> [String] {
-        guard let shardName else { return [] }
+        guard let shardName = fleetView.shardName else { return [] }
         var sender = caller.withoutIdempotency
         sender.routing = RequestRouting()
         var surveyor = sender
@@ -96,13 +96,13 @@ extension MemoryOperations {
 
     /// Returns, by id, a shard that has yet to scrub its copies, or that cannot be asked about them.
     func shardsScrubbing(_ call: ScrubbingCall) async -> [String: String] {
-        guard isInFleet, !call.ids.isEmpty else { return [:] }
-        let others = (owners(within: .subtree(nil), .fleet) ?? []).filter { $0 != shardName }
+        guard fleetView.isInFleet, !call.ids.isEmpty else { return [:] }
+        let others = (fleetView.owners(within: .subtree(nil), .fleet) ?? []).filter { $0 != fleetView.shardName }
         var sender = Caller.fleet
         (sender.routing.skipsDownShards, sender.waitMillisecondsMax) = (true, Self.lookupMilliseconds)
         let calls = Dictionary(uniqueKeysWithValues: others.map { ($0, call) })
         var shards: [String: String] = [:]
-        for part in await ask(each: calls, as: { [sender] _ in sender }) {
+        for part in await askEach(calls, as: { [sender] _ in sender }) {
             switch part.reply {
             case .success(let ids): for id in ids { shards[id] = part.shard }
             // A release that lacks this call does not erase copies either.

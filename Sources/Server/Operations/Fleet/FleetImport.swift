@@ -71,11 +71,11 @@ extension MemoryOperations {
         sender.waitMillisecondsMax = caller.waitMillisecondsMax
         let call = LocateCall(search: IDSearch(.known, ids.sorted()))
         if onAllShards {
-            let calls = Dictionary(uniqueKeysWithValues: try requireFleet().shards.map { ($0.name, call) })
+            let calls = Dictionary(uniqueKeysWithValues: try fleetView.requireFleet().shards.map { ($0.name, call) })
             return try await gather(sender) { (_) -> [String: LocateCall] in calls }
         }
         let parts = try await gather(call, within: .subtree(nil), sender)
-        let required = owners(within: ShardReach(caller.granted(.write)), .fleet) ?? []
+        let required = fleetView.owners(within: ShardReach(caller.granted(.write)), .fleet) ?? []
         if let silent = sender.routing.missingShards?.names.first(where: required.contains) {
             throw .unavailable(
                 "shard '\(silent)' did not say whether it has these ids, so nothing was written; try again, or "
@@ -89,7 +89,7 @@ extension MemoryOperations {
         var shards: [String: String] = [:]
         // An earlier release does not tell deletions from other removals.
         for part in parts { for id in part.reply.deleted ?? part.reply.former { shards[id] = part.shard } }
-        let own = parts.first { $0.shard == shardName }?.reply
+        let own = parts.first { $0.shard == fleetView.shardName }?.reply
         for id in own?.deleted ?? [] { shards[id] = nil }
         return shards.filter { own?.updatedAt?[$0.key] == nil }
     }
@@ -97,8 +97,10 @@ extension MemoryOperations {
     /// Returns the ids that only other shards have.
     private func foreignHolders(in parts: [ShardPart<IDMatches>]) -> [String: ShardPart<IDMatches>] {
         var holders: [String: ShardPart<IDMatches>] = [:]
-        for part in parts { for id in part.reply.present where holders[id]?.shard != shardName { holders[id] = part } }
-        return holders.filter { $0.value.shard != shardName }
+        for part in parts {
+            for id in part.reply.present where holders[id]?.shard != fleetView.shardName { holders[id] = part }
+        }
+        return holders.filter { $0.value.shard != fleetView.shardName }
     }
 }
 

@@ -85,7 +85,7 @@ public actor FleetWatch {
         (caller.routing.acceptsPartial, caller.routing.missingShards) = (false, nil)
         self.caller = caller
         let reach = ShardReach(try operations.watchedNamespaces(pattern ?? Grant.everywhere, caller))
-        try Self.check(shardCount: operations.owners(within: reach, caller)?.count ?? 0)
+        try Self.check(shardCount: operations.fleetView.owners(within: reach, caller)?.count ?? 0)
         let requested = try after.map(WatchPosition.list(parsing:))
         let owners = try await operations.gather(ChangesCall(pattern: pattern, start: .now), within: reach, caller)
         if let requested {
@@ -123,7 +123,7 @@ public actor FleetWatch {
     /// Waits for the next events and returns them encoded, as `Watch.next` does.
     public func next(isStopping: @Sendable () -> Bool, encode: Watch.Encoder) async throws(OperationError) -> [UInt8] {
         if unsent.isEmpty { if isCatchingUp { try await catchUp() } else { try await receive() } }
-        try operations.reauthenticate(caller)
+        try operations.authenticator.reauthenticate(caller)
         var bytes = unsent.flatMap { encode($0.position, $0.change) }
         unsent = []
         if bytes.isEmpty, isStopping() { throw .unavailable("this node is stopping") }
@@ -140,7 +140,7 @@ public actor FleetWatch {
         let handover = firstHandover
         let calls = streams.mapValues { ChangesCall(pattern: pattern, start: .after($0.position)) }
         var pages: [(shard: String, page: ShardChanges)] = []
-        for reply in await operations.ask(each: calls, as: { [caller] _ in caller }) {
+        for reply in await operations.askEach(calls, as: { [caller] _ in caller }) {
             pages.append((reply.shard, try Self.page(of: reply)))
         }
         let isComplete = pages.allSatisfy(\.page.isComplete)

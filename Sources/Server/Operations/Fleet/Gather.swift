@@ -29,7 +29,8 @@ extension MemoryOperations {
         within reach: @autoclosure () -> ShardReach, _ caller: Caller,
         locally: (Caller) async throws(OperationError) -> Value, acrossShards: () async throws(OperationError) -> Value
     ) async throws(OperationError) -> Value {
-        guard let own = service.fleet()?.shardName, caller.routing.expectedEpoch == nil, let map = fleetMap() else {
+        guard let own = service.fleet()?.shardName, caller.routing.expectedEpoch == nil, let map = fleetView.fleetMap()
+        else {
             return try await locally(caller)
         }
         try caller.authorize(.read)
@@ -84,7 +85,7 @@ extension MemoryOperations {
         var backoff = Backoff(milliseconds: 5...200)
         var isFirstRound = true
         while true {
-            guard let map = fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
+            guard let map = fleetView.fleetMap() else { throw .unavailable("this cluster is not part of a fleet") }
             var parts: [ShardPart<Untyped>] = []
             var missing: [(shard: String, reason: String)] = []
             var isMoving = false
@@ -103,10 +104,10 @@ extension MemoryOperations {
                 }
             }
             // The key may have been revoked here while the other shards were reading.
-            try reauthenticate(caller)
+            try authenticator.reauthenticate(caller)
             if missing.isEmpty { return parts }
             // A shard that was asked by an outdated map may no longer be needed, even if it has used up the time.
-            let hasNewerMap = fleetMap()?.version != map.version
+            let hasNewerMap = fleetView.fleetMap()?.version != map.version
             let pause = backoff.next()
             let hasTime = ContinuousClock.now + pause < deadline || (hasNewerMap && isFirstRound)
             isFirstRound = false

@@ -69,7 +69,7 @@ extension MemoryOperations {
         _ name: String, _ caller: Caller, isBrief: Bool = false,
         _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value
     ) async throws(OperationError) -> Stamped<Value> {
-        guard isInFleet else { return try await query(name, caller, isBrief: isBrief, body) }
+        guard fleetView.isInFleet else { return try await query(name, caller, isBrief: isBrief, body) }
         var fetched: [String: StoredStandard?] = [:]
         // Each round learns at least one more link of a chain, and chains have a bounded length.
         while true {

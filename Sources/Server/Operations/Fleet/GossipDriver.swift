@@ -47,7 +47,7 @@ public final class GossipDriver: ShardAddresses {
                 var next: GossipMessage? = first
                 for _ in 0..<2 {
                     guard let message = next else { break }
-                    let answer = try await operations.ask(nodeAt: address, GossipCall(message: message))
+                    let answer = try await operations.askNode(at: address, GossipCall(message: message))
                     next = answer.message.flatMap { reply(to: $0, operations.service) }
                 }
             } catch {

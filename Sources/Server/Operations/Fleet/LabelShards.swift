@@ -18,7 +18,7 @@ extension MemoryOperations {
     /// feature level at which only owners can erase labels.
     func labelShards(within prefix: String) async -> [String]? {
         guard let fleet = service.fleet(), service.featureLevel() >= FeatureLevel.mergeFixes else { return nil }
-        let map = newestMap(of: fleet)
+        let map = fleetView.newestMap(of: fleet)
         var former = fleet.shardsWithMoves(in: map)
         do {
             former = try await ask(map.root, FormerOwnersCall(prefix: prefix), as: .fleet)

@@ -119,17 +119,17 @@ extension MemoryOperations {
         // The operation itself refuses a caller that may read nothing.
         guard let fleet = service.fleet(), caller.permissions.contains(.read) else { return }
         if caller.routing.hasKeptOutcome { return }
-        let map = newestMap(of: fleet)
+        let map = fleetView.newestMap(of: fleet)
         let search = search()
         var shards = Set(try await holders(of: search, followsTraces: namespace == nil, fleet, map, caller))
         if let namespace { shards.insert(map.owner(of: namespace)) }
         guard shards.count <= 1 else {
             try await barrier(caller.consistency, caller)
-            guard fleetMap()?.version == map.version else { throw OperationError(.moving) }
+            guard fleetView.fleetMap()?.version == map.version else { throw OperationError(.moving) }
             throw .acrossShards(shards, caller)
         }
         if let shard = shards.first, shard != fleet.shardName { throw .elsewhere(shard, taking: seconds) }
-        if let namespace { try requireWriter(of: [namespace], caller) }
+        if let namespace { try fleetView.requireWriter(of: [namespace], caller) }
         if search.allowsPrefix, fleet.epoch > 0 { try await refuseFormerID(search, fleet, caller) }
     }
 
@@ -153,22 +153,22 @@ extension MemoryOperations {
         sender.waitMillisecondsMax = min(caller.waitMillisecondsMax, Self.lookupMilliseconds)
         var survey = Survey(search: IDSearch(.live, [prefix]), map: fleet.map)
         let calls = fleet.map.epochs.mapValues { _ in LocateCall(search: survey.search, needsAllMoves: true) }
-        for part in await ask(each: calls, as: { [sender] _ in sender }) { _ = survey.add(part) }
+        for part in await askEach(calls, as: { [sender] _ in sender }) { _ = survey.add(part) }
         if survey.answers.values.contains(where: { !$0.former.isEmpty }) { throw .notFound() }
         try survey.requireAllAnswers()
     }
 
     /// Returns the shard that keeps the outcome of an earlier attempt of the request.
     func shardWithOutcome(of retry: PossibleRetry, _ caller: Caller) async throws(OperationError) -> String? {
-        guard !caller.routing.hasKeptOutcome, let map = fleetMap() else { return nil }
+        guard !caller.routing.hasKeptOutcome, let map = fleetView.fleetMap() else { return nil }
         var writer = caller.claiming(retry.claim)
         writer.idempotency = Idempotency(key: retry.key, requestDigest: [])
         let calls = Dictionary(uniqueKeysWithValues: retry.shards.map { ($0, LocateCall.outcomeOnly) })
         var survey = Survey(search: LocateCall.outcomeOnly.search, map: map)
-        for part in await ask(each: calls, as: { [writer] _ in writer }) { _ = survey.add(part) }
+        for part in await askEach(calls, as: { [writer] _ in writer }) { _ = survey.add(part) }
         try survey.requireEpochsOfMap()
-        guard fleetMap()?.version == map.version else { throw OperationError(.moving) }
-        if let shardName, survey.answers[shardName]?.hasOutcome == true { return shardName }
+        guard fleetView.fleetMap()?.version == map.version else { throw OperationError(.moving) }
+        if let own = fleetView.shardName, survey.answers[own]?.hasOutcome == true { return own }
         if let keeper = survey.keeperOfOutcome { return keeper }
         try survey.requireAllAnswers()
         return nil
@@ -192,7 +192,8 @@ extension MemoryOperations {
 
         // A subscription without a namespace can be on a shard that owns nothing.
         let reach =
-            search.kind == .subscription ? fleet.shards.map(\.name) : owners(within: .subtree(nil), caller) ?? []
+            search.kind == .subscription
+            ? fleet.shards.map(\.name) : fleetView.owners(within: .subtree(nil), caller) ?? []
         var survey = Survey(search: search, map: map)
         if let maker = IDGenerator.shardNumber(in: search.ids[0]),
             let hinted = fleet.shards.first(where: { $0.number == maker })?.name, reach.contains(hinted)
@@ -208,7 +209,7 @@ extension MemoryOperations {
             await ask(reach, for: &survey, within: Self.lookupMilliseconds, caller)
         }
         // The shards in reach follow from the map, so an answer that brought a newer one may have changed them.
-        if !survey.isSettled, fleetMap()?.version != map.version { throw OperationError(.moving) }
+        if !survey.isSettled, fleetView.fleetMap()?.version != map.version { throw OperationError(.moving) }
         return try survey.holders(followsTraces: followsTraces)
     }
 
@@ -219,7 +220,7 @@ extension MemoryOperations {
         let calls = Dictionary(uniqueKeysWithValues: shards.filter { survey.answers[$0] == nil }.map { ($0, call) })
         var limited = caller
         limited.waitMillisecondsMax = min(caller.waitMillisecondsMax, milliseconds)
-        _ = await ask(each: calls, as: { [limited] _ in limited }, until: { survey.add($0) })
+        _ = await askEach(calls, as: { [limited] _ in limited }, until: { survey.add($0) })
     }
 }
 

@@ -78,7 +78,7 @@ extension MemoryOperations {
     /// A subtree may have passed through any shard, so all are asked once this one has taken part in a move. A removed
     /// shard is not, because the operator deletes its data.
     func shardsWithCopies(before newestFirst: [UInt64], _ caller: Caller) async throws(OperationError) -> [String] {
-        guard let shardName, let fleet = service.fleet(),
+        guard let shardName = fleetView.shardName, let fleet = service.fleet(),
             try await read("move", caller, { reader throws(StoreError) in try reader.movePart() }).value != nil
         else { return [] }
         var pending: [String] = []

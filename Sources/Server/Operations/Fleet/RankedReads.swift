@@ -53,7 +53,7 @@ struct TouchCall: ShardCall {
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
         try caller.authorize(.read)
-        operations.service.enqueueTouch(ids: ids, by: operations.recallCaller(caller), mayWait: false)
+        operations.service.enqueueTouch(ids: ids, by: operations.authenticator.recallCaller(caller), mayWait: false)
         return NoReply()
     }
 }
@@ -145,7 +145,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> (found: Stamped<RecallResult>, skipped: Int) {
         let caller = caller.requiring(query.namespace, orBelow: query.reach == .subtree)
         let (reach, part, vector) = (ShardReach(query), query.forOneShard, QueryVector(query.vector, by: embedding))
-        let owners = owners(within: reach, caller) ?? []
+        let owners = fleetView.owners(within: reach, caller) ?? []
         let skipped = try await shardsToSkip(among: owners, for: query, vector, caller)
         var call = RecallCall(query: part, vector: vector)
         // The scores of `ranking=vector` are cosines, which need no basis.
@@ -183,7 +183,8 @@ extension MemoryOperations {
     func addingBases(to queries: [RecordQuery], _ caller: Caller) async throws(OperationError) -> [RecordQuery] {
         let reads = queries.enumerated().compactMap { index, query in
             query.search.map { RecordSurveyCall.Read(index: index, selection: query.selection, search: $0) }
-        }.filter { owners(within: ShardReach($0.selection), caller)?.count ?? 0 > 1 }.prefix(RecordLimits.searchesMax)
+        }.filter { fleetView.owners(within: ShardReach($0.selection), caller)?.count ?? 0 > 1 }.prefix(
+            RecordLimits.searchesMax)
         guard !reads.isEmpty else { return queries }
         var (queries, embedded, embedding) = (queries, Array(reads), embedding)
         for position in embedded.indices { await embed(&embedded[position].search, by: embedding) }
@@ -207,13 +208,14 @@ extension MemoryOperations {
     /// Has each memory touched on the shard that owns it. It never delays the response.
     func touch(_ memories: [Memory], _ caller: Caller) {
         let mayWait = !RecallCaller.extendsTTL(ofAny: memories, atNanoseconds: now().nanoseconds)
-        guard let own = service.fleet()?.shardName, let map = fleetMap() else {
-            return service.enqueueTouch(ids: memories.map(\.id), by: recallCaller(caller), mayWait: mayWait)
+        guard let own = service.fleet()?.shardName, let map = fleetView.fleetMap() else {
+            return service.enqueueTouch(
+                ids: memories.map(\.id), by: authenticator.recallCaller(caller), mayWait: mayWait)
         }
         for (shard, owned) in Dictionary(grouping: memories, by: { map.owner(of: $0.namespace) }) {
             let call = TouchCall(ids: owned.map(\.id))
             if shard == own {
-                service.enqueueTouch(ids: call.ids, by: recallCaller(caller), mayWait: mayWait)
+                service.enqueueTouch(ids: call.ids, by: authenticator.recallCaller(caller), mayWait: mayWait)
                 continue
             }
             Task { [toucher = caller.detached.claiming(caller.claim)] in
@@ -237,7 +239,7 @@ extension MemoryOperations {
         let own = embedding.flatMap { $0.model.tag == vector?.model ? $0 : nil }
         if own == nil, query.ranking == .vector {
             throw .unavailable(
-                "shard '\(shardName ?? "")' has not loaded the model \(vector?.model ?? "of the query"); "
+                "shard '\(fleetView.shardName ?? "")' has not loaded the model \(vector?.model ?? "of the query"); "
                     + "see `mneme model status`")
         }
         return try await semanticQuery("recall", by: own, caller) { (reader, late, now) throws(StoreError) in

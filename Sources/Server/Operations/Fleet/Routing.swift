@@ -28,13 +28,13 @@ extension MemoryOperations {
         var deadline = ContinuousClock.now + .milliseconds(stepMilliseconds(caller))
         var backoff = Backoff(milliseconds: 5...200)
         while true {
-            let version = fleetMap()?.version
+            let version = fleetView.fleetMap()?.version
             var attempt = caller
             attempt.routing.routedEpoch = service.fleet()?.epoch
             do {
-                try requireConfinedShard(caller)
+                try fleetView.requireConfinedShard(caller)
                 let result = try await run(attempt, request, here)
-                if !isRead || !hasMoved(during: attempt) { return result }
+                if !isRead || !fleetView.hasMoved(during: attempt) { return result }
             } catch let error as OperationError where error.needsRouting {
                 if let wait = error.leaseWait {
                     (caller.routing.leaseWait, attempt.routing.leaseWait) = (wait, wait)
@@ -43,13 +43,15 @@ extension MemoryOperations {
                 if let response = try await redirect(after: error, attempt, request) { return .response(response) }
             } catch let error as OperationError where error.mayBeRetry {
                 // Under a newer map, another shard may keep the outcome of an earlier attempt.
-                guard fleetMap()?.version != version || hasMoved(during: attempt) else { throw error }
+                guard fleetView.fleetMap()?.version != version || fleetView.hasMoved(during: attempt) else {
+                    throw error
+                }
             } catch {
-                guard isRead, hasMoved(during: attempt) else { throw error }
+                guard isRead, fleetView.hasMoved(during: attempt) else { throw error }
             }
             guard ContinuousClock.now < deadline, caller.client?.hasLeft != true, caller.client?.isEnding != true
             else { throw OperationError(.moving) }
-            guard fleetMap()?.version == version else { continue }
+            guard fleetView.fleetMap()?.version == version else { continue }
             do { try await Task.sleep(for: backoff.next()) } catch { throw OperationError(.moving) }
         }
     }
@@ -68,7 +70,7 @@ extension MemoryOperations {
             else { throw error }
             var retry = caller
             retry.routing.hasKeptOutcome = true
-            if keeper == shardName { return .here(try await here(retry)) }
+            if keeper == fleetView.shardName { return .here(try await here(retry)) }
             var forwarded = request()
             (forwarded.timeoutMilliseconds, forwarded.isPrompt) = (2 * stepMilliseconds(caller), true)
             guard caller.routing.confinedShard == nil, var response = try await forward(forwarded, to: keeper, retry)
@@ -96,11 +98,11 @@ extension MemoryOperations {
         after error: OperationError, _ caller: Caller, _ request: () -> ShardRequest
     ) async throws(OperationError) -> ShardResponse? {
         var owner: String?
-        if case .elsewhere(let shard) = error.reason, shard != shardName { owner = shard }
+        if case .elsewhere(let shard) = error.reason, shard != fleetView.shardName { owner = shard }
         if let owner, let confined = caller.routing.confinedShard, confined != owner {
             // This node may not have applied the move that made its shard the owner.
             try await barrier(.linearizable, caller)
-            if hasMoved(during: caller) { return nil }
+            if fleetView.hasMoved(during: caller) { return nil }
             throw OperationError(
                 .conflict(
                     "shard '\(owner)' serves this request, but X-Mneme-Shard confines it to '\(confined)', so nothing "
@@ -109,7 +111,7 @@ extension MemoryOperations {
         if caller.isForwarded {
             return ShardResponse(
                 status: ShardResponse.misdirected, headers: [("content-type", "application/json")],
-                body: try Wire.encode(Misdirection(map: map(newerThanThatOf: caller))))
+                body: try Wire.encode(Misdirection(map: fleetView.map(newerThanThatOf: caller))))
         }
         guard let owner else { return nil }
         var forwarded = request()
@@ -124,7 +126,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> ShardResponse? {
         let start = ContinuousClock.now
         var result = FleetRouter.Result.failed
-        defer { router.count(result, to: shard, time: .now - start) }
+        defer { fleetView.router.count(result, to: shard, time: .now - start) }
         let response = try await send(request, to: shard, at: nil, as: caller)
         guard response.header(ShardEnvelope.shardHeader) == shard else {
             let text = "something other than shard '\(shard)' answered at its address (\(response.errorText))"
@@ -132,7 +134,7 @@ extension MemoryOperations {
         }
         result = response.status == ShardResponse.misdirected ? .misdirected : .answered
         if result == .answered { return response }
-        if let map = try Wire.decode(Misdirection.self, from: response.body).map { learn(map) }
+        if let map = try Wire.decode(Misdirection.self, from: response.body).map { fleetView.learn(map) }
         return nil
     }
 
@@ -152,7 +154,7 @@ extension MemoryOperations {
         request.client = caller.client
         if request.isPrompt { request.downMillisecondsMax = downMillisecondsMax(caller) }
         let response = try await transmit(request, to: name, at: addresses.filter { $0 != Shard.unknownAddress })
-        try checkAcceptance(response, fleet)
+        try fleetView.checkAcceptance(response, fleet)
         return response
     }
 

@@ -128,15 +128,15 @@ extension MemoryOperations {
     }
 
     /// Runs a call on the node of this fleet that has an address, whichever shard it belongs to.
-    public func ask<Call: ShardCall>(nodeAt address: String, _ call: Call) async throws(OperationError) -> Call.Reply {
+    public func askNode<Call: ShardCall>(at address: String, _ call: Call) async throws(OperationError) -> Call.Reply {
         let response = try await send(request(for: call), to: nil, at: [address], as: .fleet)
         return try reply(to: call, in: response, from: address)
     }
 
     /// Runs a call that `isOpenToAdministrators` on a cluster that need not be in this fleet.
     /// - Parameter key: An administrator's key of that cluster, if it requires one.
-    public func ask<Call: ShardCall>(
-        clusterAt addresses: [String], _ call: Call, key: String?
+    public func askCluster<Call: ShardCall>(
+        at addresses: [String], _ call: Call, key: String?
     ) async throws(OperationError) -> Call.Reply {
         var request = try request(for: call)
         if let key { request.headers.append(("x-api-key", key)) }
@@ -157,7 +157,7 @@ extension MemoryOperations {
     ) throws(OperationError) -> Call.Reply {
         guard response.status == 200 else { throw response.failure(of: name) }
         let answer = try Wire.decode(CallAnswer<Call.Reply>.self, from: response.body)
-        if let map = answer.map { learn(map) }
+        if let map = answer.map { fleetView.learn(map) }
         if var error = answer.error {
             // An index of another log means nothing to a client of this shard.
             error.stamp = nil
@@ -188,7 +188,7 @@ extension MemoryOperations {
         let call = try Wire.decode(type, from: body)
         var answer = CallAnswer<Call.Reply>()
         do { answer.result = [try await call.run(on: self, as: caller)] } catch { answer.error = error }
-        answer.map = map(newerThanThatOf: caller)
+        answer.map = fleetView.map(newerThanThatOf: caller)
         return try Wire.encode(answer)
     }
 }

@@ -19,7 +19,7 @@ extension MemoryOperations {
         try caller.authorize(.read)
         let prefix = pattern?.nonEmpty.flatMap { $0 == Grant.everywhere ? nil : Grant(.read, in: $0).root }
         try check(prefix.flatMap(Validation.namespace), of: "namespace")
-        guard isInFleet else { return [] }
+        guard fleetView.isInFleet else { return [] }
         return try await gather(EpochCall(), within: .subtree(prefix), caller).map { ($0.shard, $0.reply) }
     }
 
@@ -27,7 +27,7 @@ extension MemoryOperations {
     /// log, erasures and retention limits.
     public func allShards() -> [(name: String, epoch: UInt64)] {
         guard let fleet = service.fleet() else { return [] }
-        let map = newestMap(of: fleet)
+        let map = fleetView.newestMap(of: fleet)
         return fleet.shards.map(\.name).sorted().map { ($0, map.epoch(of: $0)) }
     }
 
@@ -39,6 +39,8 @@ extension MemoryOperations {
             throw .invalid("namespaces are limited to \(Self.ownersMax); ask for the others in another request")
         }
         let readable = caller.readableNamespaces
-        return fleetMap().map { map in namespaces.map { readable?.contains($0) == false ? nil : map.owner(of: $0) } }
+        return fleetView.fleetMap().map { map in
+            namespaces.map { readable?.contains($0) == false ? nil : map.owner(of: $0) }
+        }
     }
 }

@@ -83,10 +83,10 @@ extension MemoryOperations {
         _ request: ShardRequest, for shard: String?, as caller: Caller, _ fleet: FleetState
     ) throws(OperationError) -> ShardRequest {
         let envelope = ShardEnvelope(
-            shard: shard, mapVersion: newestMap(of: fleet).version,
+            shard: shard, mapVersion: fleetView.newestMap(of: fleet).version,
             bodyDigest: WireBytes(SHA256Digest.of(request.body)),
-            caller: SentCaller(caller, verifiedCredential(of: caller)),
-            sender: try sender(of: request, to: shard, fleet))
+            caller: SentCaller(caller, authenticator.verifiedCredential(of: caller)),
+            sender: try fleetView.sender(of: request, to: shard, fleet))
         let text = Data(try Wire.encode(envelope)).base64EncodedString()
         let proof = ShardEnvelope.proof(method: request.method, target: request.target, envelope: text, fleet)
         var sealed = request
@@ -95,7 +95,7 @@ extension MemoryOperations {
     }
 }
 
-extension MemoryOperations {
+extension FleetView {
     /// Returns the envelope of a request, or nil unless a node of this fleet meant it for this shard.
     public func envelope(_ text: String, proof: String?, method: String, target: String) -> ShardEnvelope? {
         guard let fleet = service.fleet(),
@@ -112,7 +112,7 @@ extension MemoryOperations {
     }
 }
 
-extension MemoryOperations {
+extension Authenticator {
     /// Returns the caller for whom another shard sent a request. Its key is checked again, against this shard's keys.
     public func caller(
         in envelope: ShardEnvelope, body: [UInt8], client: (any WaitingClient)?

@@ -96,7 +96,7 @@ extension MemoryOperations {
         among owners: [String], for query: RecallQuery, _ vector: QueryVector?, _ caller: Caller
     ) async throws(OperationError) -> Set<String> {
         guard let index = options.sharedIndex, owners.count > index.shardsMax, query.mayUseSharedIndex,
-            let fleet = service.fleet(), let map = fleetMap()
+            let fleet = service.fleet(), let map = fleetView.fleetMap()
         else { return [] }
         let now = now().text
         let (terms, rules) = try await read("index query", caller, isSmall: true) { (reader) throws(StoreError) in

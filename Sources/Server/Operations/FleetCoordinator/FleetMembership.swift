@@ -40,14 +40,14 @@ struct ClusterProfile: Codable, Sendable {
         identity = service.clusterIdentity()
         settingsVersion = fleet?.settingsVersion ?? 0
         // A node routes by a map that it has only heard of, so a restored root must take that one too.
-        map = fleet.map { operations.isListed(in: $0) ? operations.newestMap(of: $0) : $0.map }
-        requiresKeys = operations.requiresAuthentication(service.keyRing())
+        map = fleet.map { operations.fleetView.isListed(in: $0) ? operations.fleetView.newestMap(of: $0) : $0.map }
+        requiresKeys = operations.authenticator.requiresAuthentication(service.keyRing())
         hasSharedKey = operations.options.auth.sharedKeyHash != nil
         isCopy = fleet?.ownShard?.identity != identity
-        isListed = fleet.map(operations.isListed)
-        recoveryProblem = fleet.flatMap(operations.recoveryProblem)
+        isListed = fleet.map(operations.fleetView.isListed)
+        recoveryProblem = fleet.flatMap(operations.fleetView.recoveryProblem)
         featureLevel = service.featureLevel()
-        if isListed == false { replacedVersion = fleet.map(operations.replacedVersion) }
+        if isListed == false { replacedVersion = fleet.map(operations.fleetView.replacedVersion) }
         regions = await operations.memberRegions()
     }
 }
@@ -61,8 +61,9 @@ struct ProbeCall: ShardCall {
     var fleet: UInt64?
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> ClusterProfile {
-        _ = try await operations.prepareToEnter(caller)
-        let obstacle = try await operations.readEvenIfUnlisted("probe") { (reader) throws(StoreError) in
+        _ = try await FleetCoordinator(operations).prepareToEnter(caller)
+        let obstacle = try await operations.readEvenIfUnlisted("probe") {
+            (reader) throws(StoreError) in
             try reader.obstacle(toJoining: fleet)
         }
         if let obstacle { throw OperationError(.conflict(obstacle)) }
@@ -81,7 +82,7 @@ struct JoinCall: ShardCall {
 
     /// - Returns: The cluster's identity.
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> UInt64 {
-        let identity = try await operations.prepareToEnter(caller)
+        let identity = try await FleetCoordinator(operations).prepareToEnter(caller)
         let state: FleetState
         do { state = try FleetState(bytes: self.state.bytes) } catch {
             throw .unavailable("this cluster cannot read the state of the fleet (\(error)); upgrade it")
@@ -114,7 +115,7 @@ struct DescribeCall: ShardCall {
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// Makes this cluster, with all its data, the root of a new fleet.
     public func foundFleet(
         as name: String, at given: [String], _ caller: Caller
@@ -124,10 +125,12 @@ extension MemoryOperations {
         let root = Shard(name: name, number: 1, identity: identity, addresses: addresses)
         if let fleet = service.fleet(), fleet.isRoot, fleet.ownShard == root { return Stamped(value: 0) }
         let state = FleetState(
-            id: options.random(), secret: SHA256Digest.of(Array(Credentials.generateSecret().utf8)), shardName: name,
+            id: options.random(), secret: SHA256Digest.of(Array(PresentedCredentials.generateSecret().utf8)),
+            shardName: name,
             shards: [root], map: FleetMap(root: name), settingsVersion: 1,
             isUpgraded: service.featureLevel() >= FeatureLevel.historyFixes)
-        return try await submitCounting(.fleet(.enter(EnterFleetCommand(state))), caller, needs: .admin, at: now())
+        return try await operations.submitCounting(
+            .fleet(.enter(EnterFleetCommand(state))), caller, needs: .admin, at: operations.now())
     }
 
     /// Makes an empty cluster a shard. It then has the fleet's keys instead of its own.
@@ -139,7 +142,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Int> {
         let addresses = try Self.validated(name, given)
         try await authorizeAtRoot(caller)
-        let known = try (isDryRun ? service.fleet() : requireFleet())?.shard(named: name)
+        let known = try (isDryRun ? service.fleet() : fleetView.requireFleet())?.shard(named: name)
         var identity: UInt64
         if let known {
             // An earlier attempt may have come this far, and the cluster may have the fleet's keys already.
@@ -151,7 +154,7 @@ extension MemoryOperations {
         }
         guard !isDryRun else { return Stamped(value: 0) }
         if known == nil { identity = try await join(addresses, as: name, key: key) }
-        return try await list(name, identity, addresses, isReplacement: false, caller)
+        return try await listShard(name, identity, addresses, isReplacement: false, caller)
     }
 
     /// Removes a shard that owns nothing. Its cluster need not respond if the root has its tombstones.
@@ -162,7 +165,7 @@ extension MemoryOperations {
         try Self.validate(shardName: name)
         try await authorizeAtRoot(caller)
         try await requireRecovered(and: [name])
-        let map = try requireFleet().map
+        let map = try fleetView.requireFleet().map
         do { try await inheritDeletions(of: name, under: map) } catch {
             let problem =
                 "the root lacks the ids that were deleted or erased on shard '\(name)' (\(error.moveDelay)); start the "
@@ -170,25 +173,30 @@ extension MemoryOperations {
             guard isForced else { throw OperationError(.conflict(problem)) }
         }
         let command = ListShardCommand(removing: name)
-        return try await submitCounting(.fleet(.listShard(command)), caller, needs: .admin, at: now())
+        return try await operations.submitCounting(
+            .fleet(.listShard(command)), caller, needs: .admin, at: operations.now())
     }
 
     /// Sends a cluster the fleet's secret and map, and returns its identity.
     func join(_ addresses: [String], as name: String, key: String?) async throws(OperationError) -> UInt64 {
-        let state = try requireFleet().firstState(of: name)
-        let limits = try await readEvenIfUnlisted("join") { reader throws(StoreError) in try reader.limitsCommand() }
-        return try await ask(clusterAt: addresses, JoinCall(state: WireBytes(state.bytes), limits: limits), key: key)
+        let state = try fleetView.requireFleet().firstState(of: name)
+        let limits = try await operations.readEvenIfUnlisted("join") { reader throws(StoreError) in
+            try reader.limitsCommand()
+        }
+        return try await operations.askCluster(
+            at: addresses, JoinCall(state: WireBytes(state.bytes), limits: limits), key: key)
     }
 
     /// Lists a cluster as a shard, and waits until all its nodes serve.
-    func list(
+    func listShard(
         _ name: String, _ identity: UInt64, _ addresses: [String], isReplacement: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         let shard = Shard(name: name, number: 0, identity: identity, addresses: addresses)
-        let listed = try await submitCounting(
-            .fleet(.listShard(ListShardCommand(shard, isReplacement: isReplacement))), caller, needs: .admin, at: now())
+        let listed = try await operations.submitCounting(
+            .fleet(.listShard(ListShardCommand(shard, isReplacement: isReplacement))), caller, needs: .admin,
+            at: operations.now())
         // Each node answers after a read barrier, so it has applied the entry that lists its cluster.
-        _ = await ask(nodesOf: name, at: addresses, Self.briefDescription)
+        _ = await operations.askNodes(of: name, at: addresses, Self.briefDescription)
         return listed
     }
 
@@ -201,28 +209,28 @@ extension MemoryOperations {
         }
         let call = ProbeCall(fleet: service.fleet()?.id)
         let cluster = try await profile(at: addresses) { (address) throws(OperationError) in
-            do throws(OperationError) { return try await ask(clusterAt: [address], call, key: key) } catch {
+            do throws(OperationError) { return try await operations.askCluster(at: [address], call, key: key) } catch {
                 throw Self.explained(error)
             }
         }
         guard cluster.identity != service.clusterIdentity() else {
             throw OperationError(.conflict("these are this cluster's own addresses; give those of a new, empty one"))
         }
-        if cluster.requiresKeys == true, !requiresAuthentication(service.keyRing()) {
+        if cluster.requiresKeys == true, !operations.authenticator.requiresAuthentication(service.keyRing()) {
             throw OperationError(
                 .conflict(
                     "the new cluster requires keys, but the fleet does not; "
                         + "create the fleet's first key with `mneme keys create`, and add the cluster again"))
         }
         try requireSharedKey(on: cluster)
-        try cluster.requireUpgraded(providersLevel: providersLevel)
+        try cluster.requireUpgraded(providersLevel: operations.authenticator.providersLevel)
         return cluster
     }
 
     /// Checks that the addresses are those of one cluster that has this shard's data.
     func describe(_ shard: String, at addresses: [String]) async throws(OperationError) -> ClusterProfile {
         try await profile(at: addresses) { (address) throws(OperationError) in
-            try await ask(shard, DescribeCall(), as: .fleet, at: [address])
+            try await operations.ask(shard, DescribeCall(), as: .fleet, at: [address])
         }
     }
 
@@ -268,24 +276,17 @@ extension MemoryOperations {
 
     // MARK: Checks of this cluster
 
-    /// Reads this node's state without the checks of `read`. Only for work that a cluster needs to become a shard.
-    func readEvenIfUnlisted<Value: Sendable>(
-        _ operation: String, _ body: @escaping Read<Value>
-    ) async throws(OperationError) -> Value {
-        do { return try await service.read(body) } catch { throw failure(error, during: operation) }
-    }
-
     func authorizeAtRoot(_ caller: Caller) async throws(OperationError) {
-        try await authorizeAdmin(caller)
-        try requireRoot(caller)
-        try requireListed()
+        try await operations.authenticator.authorizeAdmin(caller)
+        try fleetView.requireRoot(caller)
+        try fleetView.requireListed()
     }
 
     /// Checks that this cluster can become a shard, and returns its identity.
     fileprivate func prepareToEnter(_ caller: Caller) async throws(OperationError) -> UInt64 {
-        try await authorizeAdmin(caller)
-        try await requireLevel(FeatureLevel.fleet, for: "a fleet", caller)
-        guard peers == nil else {
+        try await operations.authenticator.authorizeAdmin(caller)
+        try await operations.requireLevel(FeatureLevel.fleet, for: "a fleet", caller)
+        guard operations.peers == nil else {
             throw OperationError(
                 .conflict("a shard cannot sync with federation peers; restart the cluster without --quorum-peers"))
         }

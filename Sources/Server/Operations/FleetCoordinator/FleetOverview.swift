@@ -11,7 +11,7 @@ public struct FleetOverview: Sendable {
     public var warnings: [String] = []
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// Names a policy that holds in only a part of its subtree. It needs no leader, and the node serves all the same.
     public func policyProblem() async -> String? {
         var context = ReadContext(name: "policies")
@@ -27,22 +27,22 @@ extension MemoryOperations {
     }
 
     public func fleetOverview(_ caller: Caller) async throws(OperationError) -> FleetOverview {
-        try await authorizeAdmin(caller)
+        try await operations.authenticator.authorizeAdmin(caller)
         guard let fleet = service.fleet() else { return FleetOverview() }
         var overview = FleetOverview(state: fleet, move: fleet.move)
-        if let problem = unlistedProblem(fleet) {
+        if let problem = fleetView.unlistedProblem(fleet) {
             overview.shards = fleet.shards.map { ($0, []) }
             overview.warnings = [problem]
             return overview
         }
-        if let problem = recoveryProblem(fleet) { overview.warnings.append(problem) }
-        let rules = try await residencyRules().map { (rule: $0, owners: Set($0.owners(in: fleet.map))) }
+        if let problem = fleetView.recoveryProblem(fleet) { overview.warnings.append(problem) }
+        let rules = try await operations.residencyRules().map { (rule: $0, owners: Set($0.owners(in: fleet.map))) }
         for var shard in fleet.shards {
             if shard.isVacant {
                 overview.warnings.append(
                     "the new cluster of shard \(shard.name) waits for a move to end; start or replace its target")
             }
-            let sites = gossip?.sites(of: shard) ?? Sites()
+            let sites = operations.gossip?.sites(of: shard) ?? Sites()
             let urls = sites.nodes.compactMap(\.url)
             if !urls.isEmpty, urls.count == sites.nodes.count { shard.addresses = urls }
             overview.shards.append((shard, sites.regions))
@@ -54,7 +54,7 @@ extension MemoryOperations {
             }
         }
         if fleet.isRoot, overview.move == nil {
-            overview.move = try await read("move", caller) { (reader) throws(StoreError) in
+            overview.move = try await operations.read("move", caller) { (reader) throws(StoreError) in
                 try reader.runningMove()?.plan
             }.value
         }

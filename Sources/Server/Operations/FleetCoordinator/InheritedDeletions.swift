@@ -22,18 +22,18 @@ struct TombstonesCall: ShardCall {
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// Does nothing if the shard owns a subtree under this map, or has owned none since the last copy.
     func inheritDeletions(of shard: String, under map: FleetMap) async throws(OperationError) {
-        let (fleet, epoch) = (try requireFleet(), map.epoch(of: shard))
+        let (fleet, epoch) = (try fleetView.requireFleet(), map.epoch(of: shard))
         guard fleet.shard(named: shard) != nil, epoch > 0, !map.owners(within: nil).contains(shard),
             !fleet.recovery.inheritedEpochs.contains(epoch)
         else { return }
-        var page = try await ask(shard, TombstonesCall(), as: .fleet)
+        var page = try await operations.ask(shard, TombstonesCall(), as: .fleet)
         while let last = page.last {
-            try await requireLevel(FeatureLevel.historyFixes, for: "copying them", .fleet)
+            try await operations.requireLevel(FeatureLevel.historyFixes, for: "copying them", .fleet)
             try await proposeMove(.recovery(.inherit(deletedIDs: page.map(\.id))))
-            page = try await ask(shard, TombstonesCall(after: last), as: .fleet)
+            page = try await operations.ask(shard, TombstonesCall(after: last), as: .fleet)
         }
         if service.featureLevel() >= FeatureLevel.historyFixes {
             try await proposeMove(.recovery(.inherited(epoch: epoch)))

@@ -1,12 +1,13 @@
 // How a restored root and the other shards come to agree, however late a shard returns.
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// Reconciles this root with the awaited shards that answer. It does nothing unless the root was restored.
     public func reconcileShards() async {
         var silent = Set<Shard>()
-        while let fleet = service.fleet(), !fleet.recovery.awaited.isEmpty, isListed(in: fleet) {
+        while let fleet = service.fleet(), !fleet.recovery.awaited.isEmpty, fleetView.isListed(in: fleet) {
             let shards = fleet.recovery.awaited.compactMap(fleet.shard(named:)).filter { !silent.contains($0) }
-            let clusters = await ask(each: shards.map(\.name), within: Self.describeMilliseconds) {
+            let clusters = await operations.collectReplies(from: shards.map(\.name), within: Self.describeMilliseconds)
+            {
                 DescribeCall(timeoutMilliseconds: $0)
             }
             silent.formUnion(shards.filter { clusters[$0.name] == nil })
@@ -29,20 +30,21 @@ extension MemoryOperations {
         guard isListed(cluster) || cluster.isCopy == false else { return }
         try await mergeSettings(of: name, cluster, at: nil)
         // A cluster that a former root has replaced has outdated data, so only an operator may bring it back.
-        let recovery = try requireFleet().recovery
+        let recovery = try fleetView.requireFleet().recovery
         let isFormer = recovery.unmerged.contains(name) && recovery.lacks(version: cluster.replacedVersion ?? 0)
         guard isListed(cluster), !isFormer else { return }
         try await mergeMap(of: name, cluster)
 
         // Once it has caught up, the shard refuses the former root. Only a move that it has joined can change its map.
-        _ = try await ask(name, CatchUpCall(to: requireFleet(), within: Self.spreadMilliseconds), as: .fleet)
-        if let part = try await movePart(of: name), part.isUndecided {
+        _ = try await operations.ask(
+            name, CatchUpCall(to: fleetView.requireFleet(), within: MemoryOperations.spreadMilliseconds), as: .fleet)
+        if let part = try await operations.movePart(of: name), part.isUndecided {
             if silent.contains(part.move.source) { return }
-            if part.move.source == name, try requireFleet().recovery.awaited.contains(name) {
+            if part.move.source == name, try fleetView.requireFleet().recovery.awaited.contains(name) {
                 try await take(.abort(["the root was restored"]), of: part.move, on: name)
             }
         }
-        let settled = try await ask(name, DescribeCall(), as: .fleet)
+        let settled = try await operations.ask(name, DescribeCall(), as: .fleet)
         guard isListed(settled) else { return }
         try await mergeMap(of: name, settled)
         try await commit(.recovery(.confirm(shard: name, version: settled.settingsVersion)))
@@ -52,7 +54,7 @@ extension MemoryOperations {
     func mergeSettings(
         of name: String, _ cluster: ClusterProfile, at addresses: [String]?
     ) async throws(OperationError) {
-        let fleet = try requireFleet()
+        let fleet = try fleetView.requireFleet()
         let isExpected = addresses != nil || fleet.shard(named: name)?.identity == cluster.identity
         guard
             fleet.recovery.lacks(version: cluster.settingsVersion)
@@ -66,7 +68,7 @@ extension MemoryOperations {
     }
 
     func mergeMap(of name: String, _ cluster: ClusterProfile) async throws(OperationError) {
-        let fleet = try requireFleet()
+        let fleet = try fleetView.requireFleet()
         var map = cluster.map ?? fleet.map
         // The map under which a cluster has served outranks a backup's. A new version makes all shards take it.
         if map.conflicts(with: fleet.map), cluster.isCopy != true { map.version += 1 }
@@ -75,7 +77,7 @@ extension MemoryOperations {
                 || fleet.recovery.lacks(version: cluster.settingsVersion)
         else { return }
         try await commit(.recovery(.merged(shard: name, version: cluster.settingsVersion, map)))
-        for loss in try Self.losses(of: fleet.shardName, since: fleet.map, now: requireFleet().map) {
+        for loss in try Self.losses(of: fleet.shardName, since: fleet.map, now: fleetView.requireFleet().map) {
             options.logger.warning("\(loss)")
         }
     }
@@ -83,8 +85,8 @@ extension MemoryOperations {
     /// Throws while the restore of this root, or that of one of some shards, is incomplete.
     func requireRecovered(and shards: [String] = []) async throws(OperationError) {
         guard let fleet = service.fleet() else { return }
-        if let problem = recoveryProblem(fleet) { throw OperationError(.conflict(problem)) }
-        let clusters = await ask(each: shards, within: Self.describeMilliseconds) {
+        if let problem = fleetView.recoveryProblem(fleet) { throw OperationError(.conflict(problem)) }
+        let clusters = await operations.collectReplies(from: shards, within: Self.describeMilliseconds) {
             DescribeCall(timeoutMilliseconds: $0)
         }
         if let problem = clusters.values.compactMap(\.recoveryProblem).min() {

@@ -6,19 +6,21 @@ struct MembershipCall: ShardCall {
     var timeoutMilliseconds: Int? = 1_000
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
-        await operations.recordReplacement()
+        await FleetCoordinator(operations).recordReplacement()
         return NoReply()
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// How many shards a starting node asks.
     private static let witnessesMax = 16
 
     /// Asks other shards whether they still list this cluster. A node does so before it serves.
     public func confirmMembership() async {
-        if let fleet = service.fleet(), isListed(in: fleet) {
-            _ = await ask(each: Array(fleet.otherShardNames.prefix(Self.witnessesMax)), within: 1_000) {
+        if let fleet = service.fleet(), fleetView.isListed(in: fleet) {
+            _ = await operations.collectReplies(
+                from: Array(fleet.otherShardNames.prefix(Self.witnessesMax)), within: 1_000
+            ) {
                 MembershipCall(timeoutMilliseconds: $0)
             }
         }
@@ -26,7 +28,7 @@ extension MemoryOperations {
 
     /// Commits what this node has been told, so that it holds on all nodes and after a restart.
     public func recordReplacement() async {
-        let version = replacementNotice.version.load(ordering: .relaxed)
+        let version = fleetView.replacementNotice.version.load(ordering: .relaxed)
         guard version > 0, let fleet = service.fleet(), service.featureLevel() >= FeatureLevel.historyFixes,
             version > max(fleet.settingsVersion, fleet.recovery.replacedVersion(of: service.clusterIdentity()))
         else { return }
@@ -37,10 +39,10 @@ extension MemoryOperations {
 
     /// Lets a copy of this root know that the original stops serving when it is replaced.
     func recordRootUpgrade() async {
-        guard let fleet = service.fleet(), !fleet.recovery.isRootUpgraded, isListed(in: fleet),
+        guard let fleet = service.fleet(), !fleet.recovery.isRootUpgraded, fleetView.isListed(in: fleet),
             service.featureLevel() >= FeatureLevel.historyFixes
         else { return }
-        let others = await askOthers(of: fleet, within: Self.describeMilliseconds) {
+        let others = await operations.askOthers(of: fleet, within: Self.describeMilliseconds) {
             DescribeCall(timeoutMilliseconds: $0)
         }
         guard fleet.otherShardNames.allSatisfy({ others[$0]?.isUpgraded == true }) else { return }

@@ -31,7 +31,7 @@ struct SettingsCall: ShardCall {
         }
         try await operations.barrier(.linearizable, caller)
         if let fleet = operations.service.fleet(), fleet.isRoot {
-            try operations.requireListed()
+            try operations.fleetView.requireListed()
             let isTakenBack = fleet.shards.contains { $0.identity == replaced }
             if applicant == nil,
                 (fleet.recovery.lacks(version: cursor.version) && !isTakenBack)
@@ -71,9 +71,9 @@ struct CatchUpCall: ShardCall {
         try caller.authorize(.admin)
         while let fleet = operations.service.fleet(), fleet.settingsVersion < version {
             let root = Shard(name: fleet.map.root, number: 1, identity: rootIdentity, addresses: rootAddresses)
-            guard try await operations.pullSettings(from: root) else { break }
+            guard try await FleetCoordinator(operations).pullSettings(from: root) else { break }
         }
-        try operations.requireListed()
+        try operations.fleetView.requireListed()
         guard operations.service.fleet()?.settingsVersion ?? 0 >= version else {
             throw .unavailable("the root's addresses lead to a cluster with older settings; stop the former root")
         }
@@ -92,10 +92,8 @@ extension WireBytes {
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     private static let longPollMilliseconds = 10_000
-    /// How long a change of the settings waits for the other shards.
-    static let spreadMilliseconds = 3_000
     private static let policyCheckInterval = Duration.seconds(10)
 
     /// Keeps this shard's settings up to date while this node leads it, or always if it limits the staleness of keys.
@@ -137,13 +135,13 @@ extension MemoryOperations {
         var call = SettingsCall(
             cursor: fleet.settingsCursor, waitMilliseconds: waitMilliseconds, shard: fleet.shardName)
         let isCopy = fleet.ownShard?.identity != service.clusterIdentity()
-        if isReplaced(in: fleet) { call.replaced = service.clusterIdentity() }
+        if fleetView.isReplaced(in: fleet) { call.replaced = service.clusterIdentity() }
         if isCopy, !fleet.isRoot { call.applicant = service.clusterIdentity() }
         let addresses = options.shardAddresses.addresses(of: shard)
         // The reply may be delayed, so it counts from the earliest time at which it can have been sent.
-        let earliestReply = now().nanoseconds + Int64(waitMilliseconds) * 1_000_000
+        let earliestReply = operations.now().nanoseconds + Int64(waitMilliseconds) * 1_000_000
         guard let page = try await settingsPage(call, from: shard.name, at: addresses) else {
-            settingsConfirmation.nanoseconds.store(earliestReply, ordering: .relaxed)
+            fleetView.settingsConfirmation.nanoseconds.store(earliestReply, ordering: .relaxed)
             return false
         }
         // Apply must know of a replacement before the page that takes this cluster back.
@@ -158,14 +156,14 @@ extension MemoryOperations {
     func settingsPage(
         _ call: SettingsCall, from shard: String, at addresses: [String]?
     ) async throws(OperationError) -> SettingsPage? {
-        try await ask(shard, call, as: .fleet, at: addresses)?.settingsPage()
+        try await operations.ask(shard, call, as: .fleet, at: addresses)?.settingsPage()
     }
 
     /// Proposes a command without a key, whether or not this cluster is listed.
     func commit(_ command: FleetCommand) async throws(OperationError) {
-        let envelope = CommandEnvelope(timeNanoseconds: now().nanoseconds, command: .fleet(command))
+        let envelope = CommandEnvelope(timeNanoseconds: operations.now().nanoseconds, command: .fleet(command))
         do { _ = try await service.submit(envelope, timeoutMilliseconds: options.writeTimeoutMilliseconds) } catch {
-            throw failure(error, during: "settings")
+            throw operations.failure(error, during: "settings")
         }
     }
 
@@ -176,10 +174,12 @@ extension MemoryOperations {
         await reconcileShards()
         guard let fleet = service.fleet(), fleet.isRoot else { return [] }
         let shards = fleet.otherShardNames.filter { !fleet.recovery.unmerged.contains($0) }
-        let replies = await ask(each: shards, within: caller.milliseconds(atMost: Self.spreadMilliseconds)) {
+        let replies = await operations.collectReplies(
+            from: shards, within: caller.milliseconds(atMost: MemoryOperations.spreadMilliseconds)
+        ) {
             CatchUpCall(to: fleet, within: $0)
         }
-        try requireListed()
+        try fleetView.requireListed()
         return fleet.otherShardNames.filter { replies[$0] == nil }
     }
 }

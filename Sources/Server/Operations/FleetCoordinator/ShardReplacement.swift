@@ -9,7 +9,7 @@ struct ReplaceRootCall: ShardCall {
     var timeoutMilliseconds: Int? { 30_000 }
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Stamped<[String]> {
-        try await operations.becomeRoot(at: addresses, isForced: isForced == true, caller)
+        try await FleetCoordinator(operations).becomeRoot(at: addresses, isForced: isForced == true, caller)
     }
 }
 
@@ -22,13 +22,13 @@ struct SeedRootCall: ShardCall {
 
     /// - Returns: The cursor for the next page, or nil if the cluster is the root already.
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> SettingsCursor? {
-        try await operations.authorizeAdmin(caller)
-        let fleet = try operations.requireFleet()
-        guard !operations.isListed(in: fleet) else { return nil }
+        try await operations.authenticator.authorizeAdmin(caller)
+        let fleet = try operations.fleetView.requireFleet()
+        guard !operations.fleetView.isListed(in: fleet) else { return nil }
         if fleet.settingsCursor == cursor {
             let command = try AdoptSettingsCommand(
                 page.settingsPage(), adoptedPages: fleet.adoptedPages, isRestored: true)
-            try await operations.commit(.adopt(command))
+            try await FleetCoordinator(operations).commit(.adopt(command))
         }
         return operations.service.fleet()?.settingsCursor
     }
@@ -39,15 +39,15 @@ struct DiscardStrayRowsCall: ShardCall {
     static let name = "discard-stray-rows"
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
-        try await operations.authorizeAdmin(caller)
+        try await operations.authenticator.authorizeAdmin(caller)
         if operations.service.fleet()?.recovery.keepsStrayRows == true {
-            try await operations.commit(.recovery(.discardStrayRows))
+            try await FleetCoordinator(operations).commit(.recovery(.discardStrayRows))
         }
         return NoReply()
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     static let describeMilliseconds = 2_000
 
     /// Gives a shard's place to a cluster that was restored from its backup, or gives the shard new addresses.
@@ -57,8 +57,8 @@ extension MemoryOperations {
         _ name: String, at given: [String], isForced: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
         let addresses = try Self.validated(name, given)
-        try await authorizeAdmin(caller)
-        if try name == requireFleet().map.root {
+        try await operations.authenticator.authorizeAdmin(caller)
+        if try name == fleetView.requireFleet().map.root {
             let restored = try await describe(name, at: addresses)
             // The restored root checks too, but may not reach the former one.
             if restored.identity != service.clusterIdentity() {
@@ -81,8 +81,8 @@ extension MemoryOperations {
             throw OperationError(
                 .conflict("the cluster at these addresses does not serve as shard '\(name)', so nothing was discarded"))
         }
-        _ = try await ask(name, DiscardStrayRowsCall(), as: .fleet, at: addresses)
-        return Stamped(value: [], stamp: try await barrier(.linearizable, caller))
+        _ = try await operations.ask(name, DiscardStrayRowsCall(), as: .fleet, at: addresses)
+        return Stamped(value: [], stamp: try await operations.barrier(.linearizable, caller))
     }
 
     /// Lists a cluster that has the data of a shard other than the root.
@@ -96,8 +96,10 @@ extension MemoryOperations {
         let restored = try await describe(name, at: addresses)
         try requireSharedKey(on: restored)
         let running = try await checkFormerCluster(of: name, yieldsTo: restored.identity, isForced: isForced)
-        if restored.identity != former.identity { try restored.requireUpgraded(providersLevel: providersLevel) }
-        if try requireFleet().recovery.awaited.contains(name) {
+        if restored.identity != former.identity {
+            try restored.requireUpgraded(providersLevel: operations.authenticator.providersLevel)
+        }
+        if try fleetView.requireFleet().recovery.awaited.contains(name) {
             try await mergeSettings(of: name, restored, at: addresses)
             try await mergeMap(of: name, restored)
         }
@@ -105,11 +107,11 @@ extension MemoryOperations {
             restored.identity == former.identity
             ? .ended : try await settleMove(beforeReplacing: name, by: restored.map)
         let identity = settlement.listed(restored.identity)
-        let map = try requireFleet().map
+        let map = try fleetView.requireFleet().map
         if identity != Shard.vacancy { try requireNothingNewer(on: restored) }
-        try await requireResidency(of: restored.regions, on: name, under: map)
+        try await operations.requireResidency(of: restored.regions, on: name, under: map)
         // The merge may have brought keys, which the root did not require when it authorized the caller.
-        let listed = try await list(name, identity, addresses, isReplacement: true, wasOpen ? .fleet : caller)
+        let listed = try await listShard(name, identity, addresses, isReplacement: true, wasOpen ? .fleet : caller)
         return await listed.with(
             Self.losses(of: name, since: restored.map ?? map, now: map) + settlement.warnings
                 + dismiss(name, at: running))
@@ -124,12 +126,12 @@ extension MemoryOperations {
         _ name: String, at given: [String], key: String?, isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
         let addresses = try Self.validated(name, given)
-        try await authorizeAdmin(caller)
-        let isRoot = try name == requireFleet().map.root
+        try await operations.authenticator.authorizeAdmin(caller)
+        let isRoot = try name == fleetView.requireFleet().map.root
         if !isRoot { _ = try await listedShard(name, caller) }
         if try await !runningNodes(of: name).isEmpty {
             // An earlier attempt may have come this far.
-            if try requireFleet().shard(named: name)?.addresses == addresses {
+            if try fleetView.requireFleet().shard(named: name)?.addresses == addresses {
                 return try await replaceShard(name, at: addresses, caller)
             }
             throw OperationError(
@@ -137,11 +139,11 @@ extension MemoryOperations {
             )
         }
         if isRoot { return try await replaceLostRoot(name, at: addresses, key: key, isForced: isForced) }
-        let wasAwaited = try requireFleet().recovery.awaited.contains(name)
+        let wasAwaited = try fleetView.requireFleet().recovery.awaited.contains(name)
         let cluster = try await probe(addresses, key: key)
         let settlement = try await settleMove(beforeReplacing: name, by: nil)
-        let map = try requireFleet().map
-        try await requireResidency(of: cluster.regions, on: name, under: map)
+        let map = try fleetView.requireFleet().map
+        try await operations.requireResidency(of: cluster.regions, on: name, under: map)
         let identity = try await join(addresses, as: name, key: key)
         var losses = map.placements.filter { $0.shard == name }.map { "\($0.subtree) has lost all its data" }
         if wasAwaited {
@@ -150,13 +152,13 @@ extension MemoryOperations {
                     + "backup is lost, or is served as it was before that move; if the shard's data turns up, use "
                     + "`mneme restore --standalone` on it, export the subtree, and import it")
         }
-        let listed = try await list(name, settlement.listed(identity), addresses, isReplacement: true, caller)
+        let listed = try await listShard(name, settlement.listed(identity), addresses, isReplacement: true, caller)
         return await fillVacancies(after: listed.with(losses + settlement.warnings))
     }
 
     private func listedShard(_ name: String, _ caller: Caller) async throws(OperationError) -> Shard {
         try await authorizeAtRoot(caller)
-        guard let shard = try requireFleet().shard(named: name) else {
+        guard let shard = try fleetView.requireFleet().shard(named: name) else {
             throw OperationError(.notFound("the fleet has no shard '\(name)'; `mneme fleet status` lists the shards"))
         }
         return shard
@@ -164,17 +166,17 @@ extension MemoryOperations {
 
     /// Learns of a shard that joined after this root's backup. Their maps can be merged only until the next move.
     private func recoverEntry(of name: String, at addresses: [String]) async throws(OperationError) {
-        let fleet = try requireFleet()
+        let fleet = try fleetView.requireFleet()
         guard fleet.shard(named: name) == nil, fleet.recovery.recoveredMapVersion == fleet.map.version,
-            try await readMove(.fleet, { reader throws(StoreError) in try reader.runningMove() }) == nil,
-            let cluster = await ask(nodesOf: name, at: addresses, Self.briefDescription).first?.reply
+            try await operations.readMove(.fleet, { reader throws(StoreError) in try reader.runningMove() }) == nil,
+            let cluster = await operations.askNodes(of: name, at: addresses, Self.briefDescription).first?.reply
         else { return }
         try await mergeSettings(of: name, cluster, at: addresses)
     }
 
     /// Throws if taking a cluster in would undo a move, or end its authentication.
     private func requireNothingNewer(on cluster: ClusterProfile) throws(OperationError) {
-        let fleet = try requireFleet()
+        let fleet = try fleetView.requireFleet()
         if let map = cluster.map, map.version > fleet.map.version || map.conflicts(with: fleet.map) {
             throw OperationError(
                 .conflict(
@@ -182,7 +184,7 @@ extension MemoryOperations {
                         + "cluster, and import this one's data after `mneme restore --standalone`"))
         }
         if fleet.recovery.lacks(version: cluster.settingsVersion), cluster.requiresKeys == true,
-            !requiresAuthentication(service.keyRing())
+            !operations.authenticator.requiresAuthentication(service.keyRing())
         {
             throw OperationError(
                 .conflict("this cluster requires keys, but the restored root does not; first run `mneme keys create`"))
@@ -197,10 +199,10 @@ extension MemoryOperations {
     private func runningNodes(
         of name: String, except identity: UInt64? = nil
     ) async throws(OperationError) -> [ShardPart<ClusterProfile>] {
-        guard let shard = try requireFleet().shard(named: name) else { return [] }
+        guard let shard = try fleetView.requireFleet().shard(named: name) else { return [] }
         let addresses = Set(options.shardAddresses.addresses(of: shard) + shard.addresses).sorted()
         // The wait outlasts an election, so that a cluster which is only busy does not count as lost.
-        return await ask(nodesOf: name, at: addresses, DescribeCall(timeoutMilliseconds: 5_000)).filter {
+        return await operations.askNodes(of: name, at: addresses, DescribeCall(timeoutMilliseconds: 5_000)).filter {
             $0.reply.identity != identity && ($0.reply.isListed ?? ($0.reply.identity == shard.identity))
         }
     }
@@ -228,8 +230,8 @@ extension MemoryOperations {
 
     /// Throws if the former root could serve without learning of its replacement.
     private func requireUpgradedFleet() async throws(OperationError) {
-        let fleet = try requireFleet()
-        let running = await askOthers(of: fleet, within: Self.describeMilliseconds) {
+        let fleet = try fleetView.requireFleet()
+        let running = await operations.askOthers(of: fleet, within: Self.describeMilliseconds) {
             DescribeCall(timeoutMilliseconds: $0)
         }.filter { $0.value.identity == fleet.shard(named: $0.key)?.identity }
         let earlier = running.filter { !$0.value.isUpgraded }.keys.min()
@@ -246,7 +248,7 @@ extension MemoryOperations {
     /// Tells a running cluster that it has been replaced, and returns a warning about it.
     private func dismiss(_ name: String, at addresses: [String]) async -> [String] {
         guard let address = addresses.first else { return [] }
-        _ = await ask(nodesOf: name, at: addresses, MembershipCall())
+        _ = await operations.askNodes(of: name, at: addresses, MembershipCall())
         return [
             "what the former cluster at \(address) has stored since the backup is no longer served; "
                 + "stop it, and use `mneme restore --standalone` on its directory to export that"
@@ -258,8 +260,8 @@ extension MemoryOperations {
     private func replaceRoot(
         _ call: ReplaceRootCall, as caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
-        var replaced = try await ask(requireFleet().map.root, call, as: caller, at: call.addresses)
-        replaced.stamp?.appliedIndex = try await barrier(.linearizable, caller).appliedIndex
+        var replaced = try await operations.ask(fleetView.requireFleet().map.root, call, as: caller, at: call.addresses)
+        replaced.stamp?.appliedIndex = try await operations.barrier(.linearizable, caller).appliedIndex
         return replaced
     }
 
@@ -268,7 +270,7 @@ extension MemoryOperations {
         _ name: String, at addresses: [String], key: String?, isForced: Bool
     ) async throws(OperationError) -> Stamped<[String]> {
         // An earlier attempt may have made it that copy.
-        if await ask(nodesOf: name, at: addresses, Self.briefDescription).isEmpty {
+        if await operations.askNodes(of: name, at: addresses, Self.briefDescription).isEmpty {
             _ = try await probe(addresses, key: key)
             _ = try await join(addresses, as: name, key: key)
         }
@@ -282,12 +284,12 @@ extension MemoryOperations {
     private func sendSettings(toRootAt addresses: [String]) async throws(OperationError) {
         var cursor: SettingsCursor? = SettingsCursor(version: 0)
         while let after = cursor {
-            let page = try await readEvenIfUnlisted("settings") { reader throws(StoreError) in
+            let page = try await operations.readEvenIfUnlisted("settings") { reader throws(StoreError) in
                 try reader.settings(after: after)
             }
             guard let page else { return }
             let call = SeedRootCall(cursor: after, page: WireBytes(page.bytes))
-            cursor = try await ask(requireFleet().map.root, call, as: .fleet, at: addresses)
+            cursor = try await operations.ask(fleetView.requireFleet().map.root, call, as: .fleet, at: addresses)
         }
     }
 
@@ -296,17 +298,17 @@ extension MemoryOperations {
     fileprivate func becomeRoot(
         at addresses: [String], isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
-        try await authorizeAdmin(caller)
+        try await operations.authenticator.authorizeAdmin(caller)
         await confirmMembership()
-        let (old, identity) = (try requireFleet(), service.clusterIdentity())
+        let (old, identity) = (try fleetView.requireFleet(), service.clusterIdentity())
         let name = old.shardName
         var warnings: [String] = []
-        if !isListed(in: old) {
-            try await requireLevel(FeatureLevel.historyFixes, for: "replacing the root", caller)
+        if !fleetView.isListed(in: old) {
+            try await operations.requireLevel(FeatureLevel.historyFixes, for: "replacing the root", caller)
             await recordReplacement()
             var running = try await checkFormerCluster(of: name, yieldsTo: identity, isForced: isForced)
             let map = try await recoverSettings() ?? old.map
-            if try requireFleet().ownShard != old.ownShard {
+            if try fleetView.requireFleet().ownShard != old.ownShard {
                 running += try await checkFormerCluster(of: name, yieldsTo: identity, isForced: isForced)
             }
             if !isForced { try await requireUpgradedFleet() }
@@ -314,11 +316,11 @@ extension MemoryOperations {
             try await commit(.recovery(.becomeRoot(root, map)))
             warnings = await dismiss(name, at: running)
         }
-        let listed = try await list(name, identity, addresses, isReplacement: true, .fleet)
-        let fleet = try requireFleet()
+        let listed = try await listShard(name, identity, addresses, isReplacement: true, .fleet)
+        let fleet = try fleetView.requireFleet()
         warnings += Self.losses(of: name, since: old.map, now: fleet.map)
-        if let problem = recoveryProblem(fleet) { warnings.append(problem) }
-        do { try await requireResidency(on: name, under: fleet.map) } catch {
+        if let problem = fleetView.recoveryProblem(fleet) { warnings.append(problem) }
+        do { try await operations.requireResidency(on: name, under: fleet.map) } catch {
             guard case .conflict(let text) = error.reason else { throw error }
             warnings.append(text)
         }
@@ -328,8 +330,8 @@ extension MemoryOperations {
     /// Takes the newest settings of the shards that answer, and returns the newest map of those that they list.
     private func recoverSettings() async throws(OperationError) -> FleetMap? {
         while true {
-            let fleet = try requireFleet()
-            let answers = await askOthers(of: fleet, within: Self.describeMilliseconds) {
+            let fleet = try fleetView.requireFleet()
+            let answers = await operations.askOthers(of: fleet, within: Self.describeMilliseconds) {
                 DescribeCall(timeoutMilliseconds: $0)
             }
             let known = fleet.shards.compactMap { shard in answers[shard.name].map { (shard: shard, cluster: $0) } }
@@ -337,7 +339,7 @@ extension MemoryOperations {
                 while try await pullSettings(from: newest.shard) {}
             }
             // The settings may name shards and addresses that the backup lacks.
-            guard try requireFleet().shards == fleet.shards else { continue }
+            guard try fleetView.requireFleet().shards == fleet.shards else { continue }
             return known.filter { $0.cluster.identity == $0.shard.identity }.compactMap(\.cluster.map)
                 .max { $0.version < $1.version }
         }

@@ -2,7 +2,7 @@
 //
 // The checks only steer a request. Apply decides whether a write takes effect, and a read hides rows of other shards.
 
-extension MemoryOperations {
+extension FleetView {
     /// How long the owner may work on a request of many steps, such as a large removal.
     static let manyStepsSeconds = 600
 

@@ -20,7 +20,7 @@ final class ReplacementNotice: Sendable {
     let version = Atomic<UInt64>(0)
 }
 
-extension MemoryOperations {
+extension FleetView {
     /// In a refusal, the version of the settings that does not list the sender, and an HMAC of that.
     private static let replacedHeader = "x-mneme-replaced"
     /// What a cluster needs to become a shard. Only an administrator's `replace` changes anything.

@@ -17,7 +17,7 @@ final class SettingsConfirmation: Sendable {
     let nanoseconds = Atomic<Int64>(0)
 }
 
-extension MemoryOperations {
+extension FleetView {
     /// Nil outside a fleet. It needs no leader.
     public var shardStatus: ShardStatus? {
         service.fleet().map {
@@ -31,7 +31,7 @@ extension MemoryOperations {
     var staleKeysProblem: String? {
         guard let limit = options.auth.keyStalenessSecondsMax, service.fleet()?.isRoot == false else { return nil }
         let confirmed = settingsConfirmation.nanoseconds.load(ordering: .relaxed)
-        guard now().nanoseconds > Timestamp.adding(seconds: limit, to: confirmed) else { return nil }
+        guard options.clockNanoseconds() > Timestamp.adding(seconds: limit, to: confirmed) else { return nil }
         return "this node has not heard from the root shard in the last \(limit) s, so its keys may have been revoked; "
             + "restore the connection to the root, or restart the node without --max-key-staleness"
     }

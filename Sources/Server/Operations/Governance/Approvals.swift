@@ -21,7 +21,7 @@ extension MemoryOperations {
         if capabilities.reduce(0, { $0 + $1.utf8.count }) > Validation.metadataBytesMax / 2 {
             throw .invalid("capabilities exceed max size of \(Validation.metadataBytesMax / 2) bytes together")
         }
-        try requireRoot(caller)
+        try fleetView.requireRoot(caller)
         let now = now()
         let command = AgentCommand(
             agentID: id, agentType: type, capabilities: capabilities, id: freshID(), at: now.text)
@@ -35,7 +35,7 @@ extension MemoryOperations {
     public func agents(
         id agentID: String? = nil, limit: Int? = nil, offset: Int = 0, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(agents: [AgentRegistration], total: Int)> {
-        try requireRoot(caller)
+        try fleetView.requireRoot(caller)
         let own = caller.permit.flatMap { $0.may(.read, in: "_agents") ? nil : $0.key.agentID }
         return try await query("agents", caller) { (reader, now) throws(StoreError) in
             if let agentID, !caller.canSee(agent: agentID) { return (agents: [], total: 0) }

@@ -117,7 +117,7 @@ extension MemoryOperations {
     /// Clears the standard of a namespace and returns whether one was set.
     public func clearStandard(of namespace: String, _ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try check(Validation.namespace(namespace))
-        try requireWriter(of: [namespace], caller)
+        try fleetView.requireWriter(of: [namespace], caller)
         let cleared = try await submitCounting(
             .clearStandard(ClearStandardCommand(namespace: namespace)), caller, at: now())
         return cleared.with(cleared.value > 0)

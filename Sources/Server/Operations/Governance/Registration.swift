@@ -32,7 +32,7 @@ extension MemoryOperations {
         to envelope: CommandEnvelope, requester: String?, _ caller: Caller
     ) async throws(OperationError) -> CommandEnvelope {
         var answered = envelope
-        var credential = envelope.credential ?? verifiedCredential(of: caller)
+        var credential = envelope.credential ?? authenticator.verifiedCredential(of: caller)
         credential.isRegistered = try await askRoot(about: envelope.caller ?? "")
         if let requester { credential.isRequesterRegistered = try await askRoot(about: requester) }
         answered.credential = credential

@@ -30,8 +30,8 @@ extension MemoryOperations {
     public func setSubtreeRule(
         for pattern: String, governance: JSONValue?, regions: [String]?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(rule: SubtreeRule, existed: Bool)> {
-        try requireRoot(caller)
-        try await authorizeAdmin(caller)
+        try fleetView.requireRoot(caller)
+        try await authenticator.authorizeAdmin(caller)
         var command = SubtreeRuleCommand(SubtreeRule(prefix: try Self.prefix(of: pattern)))
         (command.keepsPolicy, command.keepsRegions) = (governance == nil, regions == nil)
         if let governance, !governance.isNull {

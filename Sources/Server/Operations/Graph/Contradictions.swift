@@ -28,7 +28,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(memories: Page<Memory>, pairs: [ContradictingPair])> {
         if topic == nil, namespace == nil { throw .invalid("topic or namespace is required") }
         try check(namespace.flatMap(Validation.namespace))
-        try requireOwner(ofOptional: namespace, caller)
+        try fleetView.requireOwner(ofOptional: namespace, caller)
         let defaultLimit = topic == nil ? Self.candidatesDefault : PageLimits.rowsMax
         var query = ListQuery(namespace: namespace, limit: min(limit ?? defaultLimit, PageLimits.rowsMax))
         query.topic = topic

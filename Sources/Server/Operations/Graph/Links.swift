@@ -95,7 +95,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(id: String, isNew: Bool, aliases: [String])> {
         try check(Validation.title(name), of: "canonical_name")
         try check(Validation.namespace(namespace), of: "namespace")
-        try requireWriter(of: [namespace], caller)
+        try fleetView.requireWriter(of: [namespace], caller)
         let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
         try check(Validation.aliases(aliases))
         var metadata = caller.sanitized(.object(metadata)).objectValue ?? metadata
@@ -121,7 +121,7 @@ extension MemoryOperations {
         guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
         let namespace = namespace?.nonBlank
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
-        if let namespace { try requireOwner(of: namespace, caller) }
+        if let namespace { try fleetView.requireOwner(of: namespace, caller) }
         let reach = ShardReach(namespace, orBelow: false)
         return try await read(within: reach, caller) { (caller) throws(OperationError) in
             try await query("entity", caller, isBrief: caller.readableNamespaces == nil) {

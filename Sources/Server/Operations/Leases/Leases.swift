@@ -29,7 +29,7 @@ extension MemoryOperations {
         let ticket = caller.idempotency.map { $0.fingerprint(of: caller.effectiveAgentID) } ?? freshID()
         let wait = caller.routing.leaseWait ?? LeaseWait(ticket: ticket, deadline: deadline)
         do throws(OperationError) {
-            try requireWriter(of: [name], caller)
+            try fleetView.requireWriter(of: [name], caller)
             return try await acquireLease(name, ttlSeconds: ttlSeconds, continuing: wait, caller)
         } catch {
             var error = error
@@ -77,7 +77,7 @@ extension MemoryOperations {
     public func lease(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<LeaseStatus> {
         let name = try Self.leaseName(name)
         try caller.authorize(.read, in: name)
-        try requireOwner(of: name, caller)
+        try fleetView.requireOwner(of: name, caller)
         let found = try await leases(named: name, caller)
         guard let status = found.value.first else {
             throw OperationError(.notFound("the lease '\(name)' has no holder"), at: found.stamp)
@@ -117,7 +117,7 @@ extension MemoryOperations {
         try caller.authorize(.read, in: lease.name)
         let reach = ShardReach(lease.name, orBelow: false)
         let found =
-            try await isInFleet
+            try await fleetView.isInFleet
             ? gather(LeasesCall(lease: lease.name), within: reach, caller).flatMap(\.reply.value)
             : leases(named: lease.name, caller).value
         return found.contains { $0.name == lease.name && $0.holder?.token == lease.token }
@@ -157,7 +157,7 @@ extension MemoryOperations {
         try caller.authorize(.write, in: name)
         // An invalid agent id is an error, and does not make the caller anonymous.
         _ = try agentID(of: caller)
-        try requireWriter(of: [name], caller)
+        try fleetView.requireWriter(of: [name], caller)
         try await endExpiredLeases()
         return try await submit(.lease(LeaseCommand(name: name, action)), caller, at: synchronizedNow())
     }
@@ -168,7 +168,7 @@ extension MemoryOperations {
     ) async throws(OperationError) {
         var (lastChange, version) = (UInt64?.none, UInt64?.none)
         var renewal = deadline
-        while ContinuousClock.now < min(deadline, renewal), !hasMoved(during: caller) {
+        while ContinuousClock.now < min(deadline, renewal), !fleetView.hasMoved(during: caller) {
             let change = service.lastLeaseChange()
             if change == nil || change != lastChange {
                 lastChange = change

@@ -19,7 +19,7 @@ extension MemoryOperations {
                 JSONValue.object(try reader.removedCaptures(in: namespace, at: now))
             }.value
         } acrossShards: { () throws(OperationError) in
-            try requireOwner(of: namespace, caller)
+            try fleetView.requireOwner(of: namespace, caller)
             throw .unavailable("\(namespace) is on another shard, or is moving there")
         }
     }

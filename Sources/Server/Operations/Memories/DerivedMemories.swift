@@ -6,7 +6,7 @@ struct DerivedCall: ShardCall {
     var ids: [String]
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> [String: Bool] {
-        if operations.isInFleet { try await operations.barrier(.linearizable, caller) }
+        if operations.fleetView.isInFleet { try await operations.barrier(.linearizable, caller) }
         return try await operations.read("derived", caller) { reader throws(StoreError) in
             try reader.derivedIDs(from: ids)
         }.value
@@ -22,7 +22,7 @@ extension MemoryOperations {
         var searcher = caller.detached
         searcher.client = caller.client
         let shards = service.fleet()?.shards ?? []
-        let others = shards.map(\.name).filter { $0 != shardName }
+        let others = shards.map(\.name).filter { $0 != fleetView.shardName }
         var sender = Caller.fleet
         sender.routing.skipsDownShards = true
         let given = Set(ids)
@@ -34,7 +34,7 @@ extension MemoryOperations {
             askedCount = hasText.count
             let call = DerivedCall(ids: hasText.keys.sorted())
             let calls = Dictionary(uniqueKeysWithValues: others.filter { !silent.contains($0) }.map { ($0, call) })
-            for part in await ask(each: calls, as: { [sender] _ in sender }) {
+            for part in await askEach(calls, as: { [sender] _ in sender }) {
                 switch part.reply {
                 case .success(let found): hasText.merge(found) { $0 || $1 }
                 case .failure: silent.insert(part.shard)

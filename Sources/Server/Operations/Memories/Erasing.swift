@@ -91,9 +91,9 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<ErasureProgress> {
         try caller.authorize(.admin)
         if selection.isPrefix {
-            try requireOnlyShard(within: ShardReach(selection), for: .write, caller)
+            try fleetView.requireOnlyShard(within: ShardReach(selection), for: .write, caller)
         } else {
-            try requireWriter(of: [selection.space.namespace], taking: Self.manyStepsSeconds, caller)
+            try fleetView.requireWriter(of: [selection.space.namespace], taking: FleetView.manyStepsSeconds, caller)
         }
         try await authorizeErasure(caller)
         try await requireLevel(FeatureLevel.records, for: "erasing records", caller)
@@ -116,13 +116,13 @@ extension MemoryOperations {
             committed = try await eraseParts(of: split, at: now.nanoseconds, caller.detached) ?? committed
         }
         if !hasMore { await announce(moreErasures: false, caller) }
-        try requireUndivided([selection], caller)
+        try fleetView.requireUndivided([selection], caller)
         let found = try await waitForErasure(
             of: EraseRecordsCommand.erasureID, committed, milliseconds: waitMilliseconds, caller)
         var progress = found.value
         progress.records = matches.value
         progress.labelShards = labelShards
-        let others = (labelShards ?? []).filter { $0 != shardName }.joined(separator: ", ")
+        let others = (labelShards ?? []).filter { $0 != fleetView.shardName }.joined(separator: ", ")
         if !isConfined, !others.isEmpty {
             progress.warning =
                 "the labels may remain in the audit log of \(others), from which these records have moved; "
@@ -198,20 +198,20 @@ extension MemoryOperations {
     /// Returns the progress of the erasure with this number.
     public func erasure(_ index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {
         try await authorizeErasure(caller)
-        try requireOnlyShard(caller)
+        try fleetView.requireOnlyShard(caller)
         return try await progress(of: index, seeksMissedCopies: true, caller)
     }
 
     /// Returns the progress of the most recent erasures, newest first.
     public func erasures(_ caller: Caller) async throws(OperationError) -> Stamped<[ErasureProgress]> {
         try await authorizeErasure(caller)
-        try requireOnlyShard(caller)
+        try fleetView.requireOnlyShard(caller)
         let found = try await progress(through: .max, limit: Self.erasuresListedMax, caller)
         return found.with(try await addingPendingShards(to: found.value, seeksMissedCopies: true, caller))
     }
 
     func authorizeErasure(_ caller: Caller) async throws(OperationError) {
-        try await authorizeAdmin(caller)
+        try await authenticator.authorizeAdmin(caller)
         guard caller.asAgent == nil else {
             throw .invalid("erasure ignores the visibility of memories, so it cannot be combined with as_agent")
         }

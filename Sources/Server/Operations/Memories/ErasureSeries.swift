@@ -40,7 +40,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<ErasableIDs> {
         try await authorizeErasure(caller)
         try check(Validation.namespace(namespace))
-        try requireOnlyShard(caller)
+        try fleetView.requireOnlyShard(caller)
         // An older member would rewrite its files after each erasure.
         try await requireLevel(FeatureLevel.mergeFixes, for: "erasing a namespace", caller)
         let named = try await read("erasable", caller) { reader throws(StoreError) in

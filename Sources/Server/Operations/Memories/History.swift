@@ -88,7 +88,7 @@ extension MemoryOperations {
     /// Returns a page of the writes with which the caller would undo an agent's changes. Nothing is changed.
     public func undoPlan(_ request: UndoQuery, _ caller: Caller) async throws(OperationError) -> Stamped<UndoPlan> {
         try check(Validation.agentID(request.agentID), of: "agent_id")
-        try requireOnlyShard(within: .subtree(pattern: request.namespace), caller)
+        try fleetView.requireOnlyShard(within: .subtree(pattern: request.namespace), caller)
         try await requireLevel(FeatureLevel.history, for: "undo", caller)
         let agent = try agentID(of: caller)
         func makePlan(isRegistered: Bool?) async throws(OperationError) -> Stamped<UndoPlan> {

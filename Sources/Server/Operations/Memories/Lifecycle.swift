@@ -26,7 +26,7 @@ extension MemoryOperations {
         // A pattern without words becomes `FullTextQuery.fallback`, which would match, and therefore delete, the rows
         // that contain the word "empty".
         if let pattern, !SearchText.hasWords(pattern) { throw .invalid("pattern must contain at least one word") }
-        try requireOwner(ofOptional: namespace, toWrite: true, caller)
+        try fleetView.requireOwner(ofOptional: namespace, toWrite: true, caller)
         let now = now()
         let command = ForgetCommand(
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
@@ -60,10 +60,10 @@ extension MemoryOperations {
         isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<RemovalReport> {
         var total = try await collectOwnExpired(isDryRun: isDryRun, caller)
-        let others = (owners(within: .subtree(nil), caller) ?? []).filter { $0 != shardName }
+        let others = (fleetView.owners(within: .subtree(nil), caller) ?? []).filter { $0 != fleetView.shardName }
         let calls = Dictionary(uniqueKeysWithValues: others.map { ($0, CollectCall(isDryRun: isDryRun)) })
         var unfinished: [String] = []
-        for part in await ask(each: calls, as: { _ in caller }) {
+        for part in await askEach(calls, as: { _ in caller }) {
             switch part.reply {
             case .success(let count): total.value.count += count
             case .failure(let error):
@@ -113,7 +113,7 @@ extension MemoryOperations {
             throw .invalid(
                 "q is limited to \(Self.archiveWordsMax) words and \(Self.archiveSearchBytesMax) bytes: shorten it")
         }
-        if let namespace = query.namespace, !query.reachesSubtree { try requireOwner(of: namespace, caller) }
+        if let namespace = query.namespace, !query.reachesSubtree { try fleetView.requireOwner(of: namespace, caller) }
         return try await read(within: ShardReach(query.namespace, orBelow: query.reachesSubtree), caller) {
             (caller) throws(OperationError) in
             try await pagedQuery("archive", caller, limit: query.limit) { [query] (reader, _) throws(StoreError) in
@@ -142,7 +142,7 @@ extension MemoryOperations {
         if ids.count > Self.archiveIDsMax { throw .invalid("archive limited to \(Self.archiveIDsMax) ids per request") }
         for id in ids { try check(Validation.id(id), of: "id \(Validation.shortened(id))") }
         try check(Validation.archiveReason(reason))
-        try await requireHolder(of: IDSearch(.live, ids), taking: Self.manyStepsSeconds, caller)
+        try await requireHolder(of: IDSearch(.live, ids), taking: FleetView.manyStepsSeconds, caller)
         let now = now()
         var commandOptions = CommandOptions()
         commandOptions.isDryRun = isDryRun
@@ -160,7 +160,7 @@ extension MemoryOperations {
         commandOptions.namespace = namespace
         commandOptions.isDryRun = isDryRun
         if let days, days < 0 { throw .invalid("older_than_days must be >= 0 (got \(days))") }
-        try requireOwner(ofOptional: namespace, toWrite: true, caller)
+        try fleetView.requireOwner(ofOptional: namespace, toWrite: true, caller)
         let now = days == nil ? now() : try await collectionTime()
         let before = days.map { days in
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)

@@ -28,7 +28,7 @@ extension MemoryOperations {
         input.content = Self.withoutBlankEnds(text)
         try check(Validation.content(input.content) ?? Validation.metadata(metadata))
         try caller.authorize(.write)
-        try requireWriter(of: [namespace], caller)
+        try fleetView.requireWriter(of: [namespace], caller)
         try await requireLevel(FeatureLevel.history, for: "remember", caller)
         if pins {
             try await requireLevel(FeatureLevel.historyFixes, for: "pin", caller)

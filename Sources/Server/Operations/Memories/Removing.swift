@@ -89,8 +89,8 @@ extension MemoryOperations {
 
     /// Throws if a move has taken rows away from a removal without a namespace. Apply removes only this shard's rows.
     func requireStillOnlyShard(_ caller: Caller) throws(OperationError) {
-        guard hasMoved(during: caller), caller.routing.confinedShard == nil else { return }
-        do { try requireOnlyShard(for: .write, caller) } catch {
+        guard fleetView.hasMoved(during: caller), caller.routing.confinedShard == nil else { return }
+        do { try fleetView.requireOnlyShard(for: .write, caller) } catch {
             let reason =
                 "a subtree moved to another shard during this request, and may have kept its memories; "
                 + "repeat the request for each shard with the header X-Mneme-Shard"
@@ -100,11 +100,11 @@ extension MemoryOperations {
 
     /// Throws if apply missed a memory only because it had just moved.
     private func refuseMoved(among missing: [String], _ caller: Caller) async throws(OperationError) {
-        guard !missing.isEmpty, hasMoved(during: caller), caller.routing.confinedShard == nil else { return }
+        guard !missing.isEmpty, fleetView.hasMoved(during: caller), caller.routing.confinedShard == nil else { return }
         var sender = caller.withoutIdempotency
         sender.routing = RequestRouting()
         let parts = try await gather(LocateCall(search: IDSearch(.live, missing)), within: .subtree(nil), sender)
-        guard let id = parts.filter({ $0.shard != shardName }).flatMap(\.reply.present).first else { return }
+        guard let id = parts.filter({ $0.shard != fleetView.shardName }).flatMap(\.reply.present).first else { return }
         throw OperationError(
             .conflict("memory \(id) moved to another shard during this request, so archive the rest in a new request"))
     }

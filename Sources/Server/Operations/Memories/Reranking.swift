@@ -142,7 +142,7 @@ extension MemoryOperations {
                 ?? EmbeddedText.of(title: hit.memory.title, content: hit.memory.content)
         }
         // The key may have been revoked during reranking.
-        try reauthenticate(caller)
+        try authenticator.reauthenticate(caller)
         return RecallResponse(candidates, logits: logits, for: query)
     }
 }

@@ -26,7 +26,7 @@ extension MemoryOperations {
     public func store(
         _ input: CreateInput, readsAuthor: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
-        try requireWriter(of: [input.namespace], caller)
+        try fleetView.requireWriter(of: [input.namespace], caller)
         let now = try await synchronizedNow()
         try check(input.validationError(at: now))
         let agentID = try agentID(of: caller)
@@ -70,7 +70,7 @@ extension MemoryOperations {
         do throws(ServiceError) {
             let ids = try await service.similarTitles(query, readContext("similar titles", caller, isSmall: true))
             // The caller may have been authenticated against an older state than the one just read.
-            return isAuthenticated(caller) ? ids : nil
+            return authenticator.isAuthenticated(caller) ? ids : nil
         } catch {
             _ = failure(error, during: "similar titles")
             return nil
@@ -109,7 +109,7 @@ extension MemoryOperations {
         _ inputs: [CreateInput], _ caller: Caller
     ) async throws(OperationError) -> Stamped<(created: Int, errors: [String])> {
         if inputs.count > Self.bulkItemsMax { throw .invalid("bulk operations limited to \(Self.bulkItemsMax) items") }
-        try requireWriter(of: inputs.map(\.namespace).filter { Validation.namespace($0) == nil }, caller)
+        try fleetView.requireWriter(of: inputs.map(\.namespace).filter { Validation.namespace($0) == nil }, caller)
         let now = try await synchronizedNow()
         var created = 0
         var errors = [String]()

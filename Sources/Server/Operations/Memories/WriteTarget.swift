@@ -74,7 +74,7 @@ extension MemoryOperations {
         let soon = Timestamp.adding(seconds: Self.outcomeMarginSeconds, to: now().nanoseconds)
         target.isRepeatedPrefix = outcomeEnd ?? .min > soon
         // In a fleet, the outcome may move to another shard before apply, and the match may be a newer memory.
-        if !(target.isRepeatedPrefix && isInFleet) { target.id = found.ids[0] }
+        if !(target.isRepeatedPrefix && fleetView.isInFleet) { target.id = found.ids[0] }
         return target
     }
 
@@ -87,7 +87,7 @@ extension MemoryOperations {
         let found = try await read("lookup", viewer, isBrief: scope == .live && caller.readableNamespaces == nil) {
             (reader) throws(StoreError) in try scope.matches(of: id, in: reader)
         }
-        try requireSameEpoch(caller)
+        try fleetView.requireSameEpoch(caller)
         return found.value
     }
 
@@ -95,7 +95,7 @@ extension MemoryOperations {
     private func endOfStoredOutcome(_ caller: Caller) async throws(OperationError) -> Int64? {
         guard caller.idempotency != nil else { return nil }
         let found = try await LocateCall.outcomeOnly.run(on: self, as: caller.afterBarrier)
-        try requireSameEpoch(caller)
+        try fleetView.requireSameEpoch(caller)
         return found.outcomeEnd
     }
 }

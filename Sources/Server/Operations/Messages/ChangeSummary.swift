@@ -55,7 +55,9 @@ extension MemoryOperations {
     public func namespacesWithStandard(
         after cursor: String, limit: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
-        guard isInFleet else { return try await ownNamespacesWithStandard(after: cursor, limit: limit, caller) }
+        guard fleetView.isInFleet else {
+            return try await ownNamespacesWithStandard(after: cursor, limit: limit, caller)
+        }
         let inherited = try await standardsQuery("standard names", caller) { (reader, _) throws(StoreError) in
             try reader.namespacesInheritedByKey()
         }

@@ -41,7 +41,7 @@ extension MemoryOperations {
         let namespace = MessageRow.inbox(of: target)
         try check(Validation.agentID(target) ?? Validation.title(title))
         try check(Validation.content(payload) ?? Validation.namespace(namespace))
-        try requireWriter(of: [namespace], caller)
+        try fleetView.requireWriter(of: [namespace], caller)
         let sender = try agentID(of: caller)
         let now = try await synchronizedNow()
         var input = CreateInput()
@@ -73,7 +73,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(owner: String, namespace: String, messages: Page<Memory>)> {
         let owner = try agentID(of: caller)
         let namespace = MessageRow.inbox(of: owner)
-        try requireOwner(of: namespace, caller)
+        try fleetView.requireOwner(of: namespace, caller)
         var query = ListQuery(namespace: namespace, limit: min(limit ?? Self.inboxDefault, Self.inboxMax))
         query.isUnreadOnly = isUnreadOnly
         return try await pagedQuery("inbox", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
@@ -92,7 +92,7 @@ extension MemoryOperations {
         var list = ListQuery(namespace: namespace, limit: min(limit ?? Self.sessionDefault, Self.sessionMax))
         list.onlyInbox = caller.ownInbox(naming: namespace) ?? ""
         let id = freshID()
-        let isGathered = isInFleet
+        let isGathered = fleetView.isInFleet
         let caller = isGathered ? caller.requiring(namespace, orBelow: false) : caller
         var start = try await standardsQuery("session", caller) { [list] (reader, now) throws(StoreError) in
             var shown = Set<String>()
@@ -115,7 +115,7 @@ extension MemoryOperations {
     /// does not answer promptly are left out and reported, so that a recall depends only on the owners of its hits.
     public func standards(afterRecallIn namespace: String?, _ caller: Caller) async throws(OperationError) -> [Memory] {
         var caller = caller
-        if isInFleet {
+        if fleetView.isInFleet {
             (caller.routing.acceptsPartial, caller.waitMillisecondsMax) = (true, min(caller.waitMillisecondsMax, 3_000))
         } else {
             // A node's state only moves forward, so it is at least as fresh as it was for the recall.

@@ -56,7 +56,9 @@ extension MemoryOperations {
         try check(made.agentFilter.flatMap(Validation.agentID), of: "agent_filter")
         try check(Validation.events(input.events))
         try check(input.url.flatMap { WebhookURL.problem($0) })
-        if let filter = made.namespaceFilter, let map = fleetMap(), let problem = map.problem(ofFilter: filter) {
+        if let filter = made.namespaceFilter, let map = fleetView.fleetMap(),
+            let problem = map.problem(ofFilter: filter)
+        {
             try caller.authorize(.read, in: filter)
             guard let shard = caller.routing.confinedShard else {
                 throw OperationError(.severalShards(map.owners(matching: filter)))
@@ -67,9 +69,9 @@ extension MemoryOperations {
             }
         }
         if let filter = made.namespaceFilter {
-            try requireWriter(of: [filter], caller)
+            try fleetView.requireWriter(of: [filter], caller)
         } else {
-            try requireOnlyShard(caller)
+            try fleetView.requireOnlyShard(caller)
         }
         try await registerSubscriber(agent, caller)
         let now = now()
@@ -95,7 +97,7 @@ extension MemoryOperations {
             try await requireHolder(of: IDSearch(.subscription, [id]), caller)
             command = UnsubscribeCommand(id: id)
         } else if let namespace {
-            try requireWriter(of: [namespace], caller)
+            try fleetView.requireWriter(of: [namespace], caller)
             command = UnsubscribeCommand(id: nil, owner: owner, namespace: namespace)
         } else {
             throw .invalid("id or (agent_id, namespace) required")

@@ -13,11 +13,13 @@ public struct ChangeListener: Sendable {
     public func wait(until isDue: @escaping @Sendable () -> Bool) async throws(OperationError) -> ChangeFeed.News {
         let news: ChangeFeed.News
         do throws(ServiceError) {
-            news = try await watcher.wait { [operations, caller] in isDue() || !operations.isAuthenticated(caller) }
+            news = try await watcher.wait { [operations, caller] in
+                isDue() || !operations.authenticator.isAuthenticated(caller)
+            }
         } catch {
             throw operations.failure(error, during: "watch")
         }
-        try operations.reauthenticate(caller)
+        try operations.authenticator.reauthenticate(caller)
         return news
     }
 }
@@ -51,7 +53,9 @@ public struct Watch: Sendable {
             position.number = max(position.number, news.quietThrough)
             isBehind = news.hasChanges
         }
-        if listener.operations.isInFleet { throw .unavailable("this cluster is now part of a fleet; resume the watch") }
+        if listener.operations.fleetView.isInFleet {
+            throw .unavailable("this cluster is now part of a fleet; resume the watch")
+        }
         if isStopping() { throw OperationError(.service(.unavailable(reason: "this node is stopping"))) }
         var bytes = isBehind ? try await readPage(encode) : []
         if progressDue <= .now {
@@ -117,7 +121,7 @@ public struct Watch: Sendable {
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Page?
     ) async throws(OperationError) -> Page {
         let (operations, caller) = (listener.operations, listener.caller)
-        try operations.requireListed()
+        try operations.fleetView.requireListed()
         // There is no deadline, because a stream that has started can no longer be rejected.
         var context = ReadContext(client: caller.client, name: "watch")
         context.skipsOpenTransaction = true
@@ -129,7 +133,7 @@ public struct Watch: Sendable {
         } catch {
             throw operations.failure(error, during: "watch")
         }
-        try operations.reauthenticate(caller)
+        try operations.authenticator.reauthenticate(caller)
         guard let page else { throw .positionTooOld }
         return page
     }

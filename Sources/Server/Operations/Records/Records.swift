@@ -11,7 +11,7 @@ extension MemoryOperations {
         let command = WriteRecordsCommand(steps)
         // Apply checks this too, but not for a retry, whose stored outcome may belong to another key of the agent.
         if let reason = caller.permit.flatMap(command.denialReason) { throw OperationError(.denied(by: reason)) }
-        try requireWriter(ofRecords: steps.map(\.access.selection), caller)
+        try fleetView.requireWriter(ofRecords: steps.map(\.access.selection), caller)
         try await requireLevel(FeatureLevel.records, for: "writing records", caller)
         let feature = command.popsOldest ? "popping the oldest record" : "storing vectors"
         try await requireLevel(Command.writeRecords(command).featureLevel, for: feature, caller)
@@ -21,7 +21,7 @@ extension MemoryOperations {
         }
         let committed = try await submit(.writeRecords(command), caller, at: synchronizedNow())
         guard case .recordsWritten(let results) = committed.outcome else { throw refusal(committed) }
-        try requireUndivided(steps.map(\.access.selection), caller)
+        try fleetView.requireUndivided(steps.map(\.access.selection), caller)
         return committed.with(results)
     }
 

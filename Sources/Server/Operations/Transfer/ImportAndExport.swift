@@ -163,12 +163,13 @@ extension MemoryOperations {
         _ caller: Caller, withRecords: Bool = true, within namespace: String? = nil
     ) async throws(OperationError) -> Stamped<Export> {
         try check(namespace.flatMap(Validation.namespace))
-        try requireOnlyShard(within: .subtree(pattern: namespace), caller)
+        try fleetView.requireOnlyShard(within: .subtree(pattern: namespace), caller)
         return try await pagedQuery("export", caller) { (whole, now) throws(StoreError) in
             let reader = whole.narrowed(toSubtree: namespace)
             let selection = try reader.selectLive(now: now.text)
             let cursors = reader.exportLists(
-                now: now.text, withSubscriptions: caller.permissions.contains(.admin) && self.isTrusted(caller),
+                now: now.text,
+                withSubscriptions: caller.permissions.contains(.admin) && self.authenticator.isTrusted(caller),
                 agent: caller.effectiveAgentID ?? "")
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
@@ -196,18 +197,18 @@ extension MemoryOperations {
     public func requireOwner(
         of batch: ImportBatch, and records: [StoredRecord], _ caller: Caller
     ) async throws(OperationError) {
-        guard isInFleet else { return }
+        guard fleetView.isInFleet else { return }
         let (rows, rest) = (batch.rows, batch.rest)
         var namespaces = rows.memories.map(\.memory.namespace) + rows.archived.map(\.memory.namespace)
         namespaces += rows.standards.map(\.namespace) + rest.requests.map(\.pending.namespace)
         namespaces += rest.subscriptions.compactMap(\.namespaceFilter) + records.map(\.space.namespace)
-        try requireWriter(of: namespaces, taking: Self.manyStepsSeconds, caller)
+        try fleetView.requireWriter(of: namespaces, taking: FleetView.manyStepsSeconds, caller)
         guard namespaces.isEmpty else { return }
-        if !batch.signers.isEmpty { return try requireRoot(caller) }
+        if !batch.signers.isEmpty { return try fleetView.requireRoot(caller) }
         // Rows without a namespace belong to memories that an earlier request imported.
         var ids = (rows.links + rest.archivedLinks + rest.linkHistory).map(\.key.sourceID)
         ids += rows.aliases.map(\.entityID) + batch.signedLinks.map(\.link.key.sourceID)
-        try await requireHolder(of: IDSearch(.known, Set(ids).sorted()), taking: Self.manyStepsSeconds, caller)
+        try await requireHolder(of: IDSearch(.known, Set(ids).sorted()), taking: FleetView.manyStepsSeconds, caller)
     }
 
     /// Imports the batch in a single command.

@@ -36,7 +36,7 @@ extension MemoryOperations {
         _ push: PeerPush, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(report: PushReport, receiver: String)> {
         try caller.authorize(.sync)
-        try refuseSyncInFleet()
+        try fleetView.refuseSyncInFleet()
         try Self.rejectViewingNamespace(caller)
         try check(Validation.agentID(push.sender), of: "sender_agent_id")
         if let field = push.tooLongField {
@@ -72,7 +72,7 @@ extension MemoryOperations {
     public func changedMemories(
         since: String?, afterID: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int, revivals: [PresenceTime])> {
-        try refuseSyncInFleet()
+        try fleetView.refuseSyncInFleet()
         try Self.rejectViewingNamespace(caller)
         let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
         return try await query("memories since", caller, needs: .sync) { (reader, _) throws(StoreError) in

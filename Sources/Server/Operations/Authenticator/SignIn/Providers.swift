@@ -73,20 +73,20 @@ extension IdentityProvider {
     }
 }
 
-extension MemoryOperations {
+extension Authenticator {
     /// The feature level that every shard of the fleet has, because it stores the providers.
     var providersLevel: UInt16 { service.keyRing().providers.map(\.settings.requiredLevel).max() ?? 0 }
 
     /// Returns the active keys that take the same tokens as a provider's key, including itself. The first decides.
     public func keysForSameTokens(as key: AccessKey) -> [KeyID] {
         guard let settings = key.provider else { return [] }
-        return service.keyRing().activeProviders(at: now().nanoseconds)
+        return service.keyRing().activeProviders(at: options.clockNanoseconds())
             .filter { $0.settings.takesSameTokens(as: settings) }.map(\.key.id)
     }
 
     /// Newest first.
     public var activeProviders: [IdentityProvider] {
-        service.keyRing().activeProviders(at: now().nanoseconds).map(\.settings)
+        service.keyRing().activeProviders(at: options.clockNanoseconds()).map(\.settings)
     }
 
     private var fetchedIssuers: Set<String> { Set(activeProviders.filter { $0.keySet == nil }.map(\.issuer)) }
@@ -108,7 +108,8 @@ extension MemoryOperations {
         let ring = service.keyRing()
         let earlier = ring.providers.filter { $0.settings.issuer == key.provider?.issuer }
         for other in ring.keys
-        where !other.kind.signsTokens && key.issues(for: other.agentID) && other.isActive(at: now().nanoseconds)
+        where !other.kind.signsTokens && key.issues(for: other.agentID)
+            && other.isActive(at: options.clockNanoseconds())
             && !earlier.contains(where: { $0.key.issues(for: other.agentID) })
         {
             throw OperationError(

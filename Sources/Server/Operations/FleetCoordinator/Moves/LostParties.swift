@@ -9,7 +9,7 @@ extension LocalMove {
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// What has become of the running move before a party of it is replaced.
     enum Settlement {
         case ended
@@ -48,7 +48,7 @@ extension MemoryOperations {
         }
         if restored?.epoch(of: lost) == plan.number {
             try await finish(plan)
-        } else if try requireFleet().shard(named: plan.source)?.isVacant == true {
+        } else if try fleetView.requireFleet().shard(named: plan.source)?.isVacant == true {
             try await revoke(plan, because: "both of its shards were replaced")
         } else {
             // The move stays listed as waiting, and is settled again later.
@@ -62,7 +62,7 @@ extension MemoryOperations {
         let problem = "shard '\(plan.source)' was replaced"
         let target = try await part(of: plan.target, in: plan, after: [.activate, .abort([problem])])
         // A target that has not joined still could, as long as the former source is listed.
-        let isVacant = try requireFleet().shard(named: plan.source)?.isVacant == true
+        let isVacant = try fleetView.requireFleet().shard(named: plan.source)?.isVacant == true
         guard target.map({ !$0.isUndecided }) ?? isVacant else {
             throw .unavailable(Self.cleaningText(plan.target))
         }
@@ -77,7 +77,7 @@ extension MemoryOperations {
         }
         guard source.move.phase == .released else { return try await finish(plan, problems: [problem]) }
         if source.hasWholeSubtree, service.featureLevel() >= FeatureLevel.historyFixes,
-            try plan.revoked(in: requireFleet().map) != nil
+            try plan.revoked(in: fleetView.requireFleet().map) != nil
         {
             return try await revoke(plan, because: problem)
         }
@@ -99,8 +99,8 @@ extension MemoryOperations {
     /// Closes the record of a move that was running in this root's backup. Reconciliation ends the move itself.
     /// - Returns: False unless this root awaits shards.
     func endMoveOfFormerRoot(_ plan: LocalMove) async throws(OperationError) -> Bool {
-        guard try !requireFleet().recovery.awaited.isEmpty else { return false }
-        try await finish(plan, problems: [Move.restoreProblem(of: requireFleet().shardName)])
+        guard try !fleetView.requireFleet().recovery.awaited.isEmpty else { return false }
+        try await finish(plan, problems: [Move.restoreProblem(of: fleetView.requireFleet().shardName)])
         return true
     }
 
@@ -125,13 +125,13 @@ extension MemoryOperations {
     func part(
         of shard: String, in plan: LocalMove, after steps: [MoveStepCommand.Step]
     ) async throws(OperationError) -> MovePart? {
-        let earlier = try await movePart(of: shard)
+        let earlier = try await operations.movePart(of: shard)
         if earlier?.move.isSame(as: plan) != true {
             guard earlier?.yields(to: plan) != false else { return nil }
-            try await take(.join(plan, requireFleet().map), of: plan, on: shard)
+            try await take(.join(plan, fleetView.requireFleet().map), of: plan, on: shard)
         }
         for step in steps { try await take(step, of: plan, on: shard) }
-        return try await movePart(of: shard).flatMap { $0.move.isSame(as: plan) ? $0 : nil }
+        return try await operations.movePart(of: shard).flatMap { $0.move.isSame(as: plan) ? $0 : nil }
     }
 
     func finish(_ plan: LocalMove, problems: [String] = [], warnings: [String] = []) async throws(OperationError) {
@@ -146,6 +146,6 @@ extension MemoryOperations {
     }
 
     private func runningPlan() async throws(OperationError) -> LocalMove? {
-        try await readMove(.fleet) { reader throws(StoreError) in try reader.runningMove()?.plan }
+        try await operations.readMove(.fleet) { reader throws(StoreError) in try reader.runningMove()?.plan }
     }
 }

@@ -28,7 +28,7 @@ struct MoveEndCall: ShardCall {
         let recorded = try await operations.readMove(caller) { reader throws(StoreError) in
             try reader.move(move.number)
         }
-        let fleet = try operations.requireFleet()
+        let fleet = try operations.fleetView.requireFleet()
         guard let recorded, recorded.plan.isSame(as: move),
             recorded.problems != [Move.restoreProblem(of: fleet.shardName)]
         else { return fleet.recovery.awaited.isEmpty ? .unknown : .undecided }
@@ -52,8 +52,8 @@ struct MoveCommandCall: ShardCall {
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Bool {
         try caller.authorize(.admin)
         switch try decoded({ () throws(CodecError) in try CommandCodec.decode(command.bytes).command }) {
-        case .fleet(.moveStep(let step)): return try await operations.proposeMove(.moveStep(step))
-        case .fleet(.movePage(let page)): return try await operations.proposeMove(.movePage(page))
+        case .fleet(.moveStep(let step)): return try await FleetCoordinator(operations).proposeMove(.moveStep(step))
+        case .fleet(.movePage(let page)): return try await FleetCoordinator(operations).proposeMove(.movePage(page))
         default: throw .invalid("this call takes only the steps and pages of a move")
         }
     }
@@ -83,8 +83,8 @@ struct MoveCompareCall: ShardCall {
         guard free < needed else { return }
         throw OperationError(
             .conflict(
-                "node \(status.nodeID) of shard '\(operations.shardName ?? "")' has \(free >> 20) MiB of disk space left, "
-                    + "and must keep \(needed >> 20) MiB; enlarge its disk, or move fewer buckets"))
+                "node \(status.nodeID) of shard '\(operations.fleetView.shardName ?? "")' has \(free >> 20) MiB of "
+                    + "disk space left, and must keep \(needed >> 20) MiB; enlarge its disk, or move fewer buckets"))
     }
 }
 
@@ -105,8 +105,8 @@ struct MoveSurveyCall: ShardCall {
         var survey = try await operations.readMove(caller) { reader throws(StoreError) in
             try reader.survey(move, under: map)
         }
-        survey.problems += try await operations.retentionProblems(of: move)
-        survey.warnings = Move.limited(await operations.retentionWarnings(of: move) + survey.warnings)
+        survey.problems += try await FleetCoordinator(operations).retentionProblems(of: move)
+        survey.warnings = Move.limited(await FleetCoordinator(operations).retentionWarnings(of: move) + survey.warnings)
         let callStart = ContinuousClock.now
         _ = try await operations.movePart(of: move.target)
         let start = ContinuousClock.now
@@ -118,7 +118,9 @@ struct MoveSurveyCall: ShardCall {
             guard let batch else { break }
             var problems = batch.problems
             do throws(OperationError) {
-                if batch.count > 0 { _ = try await operations.differences(from: batch, on: move.target) }
+                if batch.count > 0 {
+                    _ = try await FleetCoordinator(operations).differences(from: batch, on: move.target)
+                }
             } catch {
                 guard case .conflict(let problem) = error.reason else { throw error }
                 if !survey.problems.contains(problem) { problems.append(problem) }
@@ -137,39 +139,39 @@ struct MoveSurveyCall: ShardCall {
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// Proposes one of the commands that nodes send without a key.
     /// - Returns: Whether it had an effect.
     @discardableResult
     func proposeMove(_ command: FleetCommand) async throws(OperationError) -> Bool {
-        try requireListed()
-        let envelope = CommandEnvelope(timeNanoseconds: now().nanoseconds, command: .fleet(command))
-        try await requireLevel(envelope.featureLevel, for: "this step of a move", .fleet)
+        try fleetView.requireListed()
+        let envelope = CommandEnvelope(timeNanoseconds: operations.now().nanoseconds, command: .fleet(command))
+        try await operations.requireLevel(envelope.featureLevel, for: "this step of a move", .fleet)
         let committed: Committed
         do throws(ServiceError) {
             committed = try await service.submit(envelope, timeoutMilliseconds: options.writeTimeoutMilliseconds)
         } catch {
-            throw failure(error, during: "move")
+            throw operations.failure(error, during: "move")
         }
-        guard case .counted(let count) = committed.outcome else { throw refusal(committed) }
+        guard case .counted(let count) = committed.outcome else { throw operations.refusal(committed) }
         return count > 0
     }
 
     func differences(from batch: MoveBatch, on shard: String) async throws(OperationError) -> MoveDifferences? {
         if batch.hasRemovedIDs,
-            try await ask(shard, DescribeCall(), as: .fleet).featureLevel ?? 0 < FeatureLevel.historyFixes
+            try await operations.ask(shard, DescribeCall(), as: .fleet).featureLevel ?? 0 < FeatureLevel.historyFixes
         {
             throw OperationError(
                 .conflict("shard '\(shard)' cannot take the ids of removed memories yet; finish upgrading its nodes"))
         }
         let call = MoveCompareCall(batch: WireBytes(batch.request))
-        guard let reply = try await ask(shard, call, as: .fleet) else { return nil }
+        guard let reply = try await operations.ask(shard, call, as: .fleet) else { return nil }
         return try decoded { () throws(CodecError) in try MoveDifferences(bytes: reply.bytes) }
     }
 
     /// - Returns: Whether the step had an effect.
     @discardableResult
     func take(_ step: MoveStepCommand.Step, of move: LocalMove, on shard: String) async throws(OperationError) -> Bool {
-        try await ask(shard, MoveCommandCall(.moveStep(MoveStepCommand(move.number, step))), as: .fleet)
+        try await operations.ask(shard, MoveCommandCall(.moveStep(MoveStepCommand(move.number, step))), as: .fleet)
     }
 }

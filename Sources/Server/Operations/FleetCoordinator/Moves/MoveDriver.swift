@@ -36,6 +36,7 @@ public struct MoveDriver: Sendable {
     private static let pauses = Duration.milliseconds(2)...Duration.milliseconds(40)
 
     private let operations: MemoryOperations
+    private let coordinator: FleetCoordinator
     private let batchItemsMax: Int
     private let pageItemsMax: Int
     private(set) var pass: Pass?
@@ -45,6 +46,7 @@ public struct MoveDriver: Sendable {
     /// - Parameter pageItemsMax: Lets tests make many pages and batches of few rows.
     public init(_ operations: MemoryOperations, pageItemsMax: Int = MoveBatch.itemsMax) {
         self.operations = operations
+        coordinator = FleetCoordinator(operations)
         self.pageItemsMax = pageItemsMax
         batchItemsMax = 2 * pageItemsMax
     }
@@ -92,7 +94,7 @@ public struct MoveDriver: Sendable {
     private func readState<Value: Sendable>(
         _ body: @escaping MemoryOperations.Read<Value>
     ) async throws(OperationError) -> Value {
-        try operations.requireListed()
+        try operations.fleetView.requireListed()
         var context = ReadContext(name: "move")
         context.skipsOpenTransaction = true
         context.isSmall = true
@@ -109,15 +111,15 @@ public struct MoveDriver: Sendable {
         }
         guard let plan = move?.plan, let fleet else {
             guard fleet?.shards.contains(where: \.isVacant) == true else { return .idle }
-            return await operations.fillVacancies().value.first.map { .failed(.unavailable($0)) } ?? .waiting
+            return await coordinator.fillVacancies().value.first.map { .failed(.unavailable($0)) } ?? .waiting
         }
-        if try await operations.endMoveOfFormerRoot(plan) { return .advanced }
+        if try await coordinator.endMoveOfFormerRoot(plan) { return .advanced }
         // The root owns a subtree that it has taken before the move ends, so the source can be removed by then.
         if fleet.shard(named: plan.source) == nil, plan.target == fleet.shardName, fleet.epoch == plan.number {
             return try await finish(plan, [], [])
         }
         if fleet.shard(named: plan.source)?.isVacant == true {
-            try await operations.settleWithoutSource(plan)
+            try await coordinator.settleWithoutSource(plan)
             return .advanced
         }
         let source = try await operations.movePart(of: plan.source)
@@ -138,12 +140,12 @@ public struct MoveDriver: Sendable {
         case .active:
             // As long as the move runs, the source can get the subtree back if the target is lost.
             if source.hasWholeSubtree { return .waiting }
-            do { try await operations.inheritDeletions(of: plan.source, under: plan.applied(to: fleet.map)) } catch {
+            do { try await coordinator.inheritDeletions(of: plan.source, under: plan.applied(to: fleet.map)) } catch {
                 operations.options.logger.debug("shard '\(plan.source)' must respond when it is removed: \(error)")
             }
-            return try await finish(plan, [], Move.limited(operations.retentionWarnings(of: plan) + source.warnings))
+            return try await finish(plan, [], Move.limited(coordinator.retentionWarnings(of: plan) + source.warnings))
         case .lost:
-            try await operations.settleWithoutTarget(plan)
+            try await coordinator.settleWithoutTarget(plan)
             return .advanced
         }
     }
@@ -151,7 +153,7 @@ public struct MoveDriver: Sendable {
     private func finish(
         _ move: LocalMove, _ problems: [String], _ warnings: [String]
     ) async throws(OperationError) -> Progress {
-        try await operations.finish(move, problems: problems, warnings: warnings)
+        try await coordinator.finish(move, problems: problems, warnings: warnings)
         return .advanced
     }
 
@@ -159,7 +161,7 @@ public struct MoveDriver: Sendable {
         _ move: LocalMove, under map: FleetMap, on shard: String, whosePartIs earlier: MovePart?
     ) async throws(OperationError) -> Progress {
         if earlier?.yields(to: move) == false { return .waiting }
-        return try await operations.take(.join(move, map), of: move, on: shard) ? .advanced : .waiting
+        return try await coordinator.take(.join(move, map), of: move, on: shard) ? .advanced : .waiting
     }
 
     /// Looks at the target of a released move, and tells it to activate its copy if it has not.
@@ -170,7 +172,7 @@ public struct MoveDriver: Sendable {
             return target.number > move.number ? try await recordedCopy(of: move) : .lost
         }
         guard target.phase == .sealed else { return target.phase == .active ? .active : .lost }
-        try await operations.take(.activate, of: move, on: move.target)
+        try await coordinator.take(.activate, of: move, on: move.target)
         return .activating
     }
 
@@ -194,7 +196,7 @@ public struct MoveDriver: Sendable {
         if latest?.move != pass?.move { pass = nil }
         if latest?.hasStrayRows == true {
             if latest?.recovery.keepsStrayRows == true { return .idle }
-            try await operations.proposeMove(.moveStep(MoveStepCommand(0, .clean)))
+            try await coordinator.proposeMove(.moveStep(MoveStepCommand(0, .clean)))
             return .advanced
         }
         guard latest?.move != nil else { return .idle }
@@ -224,10 +226,10 @@ public struct MoveDriver: Sendable {
     }
 
     /// Whether this node has seen a map from after the end of the move.
-    private func isOverruled(_ move: LocalMove) -> Bool { operations.fleetMap()?.version ?? 0 > move.number }
+    private func isOverruled(_ move: LocalMove) -> Bool { operations.fleetView.fleetMap()?.version ?? 0 > move.number }
 
     private func end(of move: LocalMove) async throws(OperationError) -> MoveEndCall.Reply {
-        try await operations.ask(operations.requireFleet().map.root, MoveEndCall(move: move), as: .fleet)
+        try await operations.ask(operations.fleetView.requireFleet().map.root, MoveEndCall(move: move), as: .fleet)
     }
 
     /// Lets the source remove its rows once the target has them. It keeps them if a replacement has lost that copy.
@@ -237,7 +239,7 @@ public struct MoveDriver: Sendable {
         let copy = try await activate(move)
         if copy == .activating { return .advanced }
         if copy == .lost, try await end(of: move) == .undecided { return .waiting }
-        guard operations.fleetMap()?.epoch(of: move.source) == move.number else { return .waiting }
+        guard operations.fleetView.fleetMap()?.epoch(of: move.source) == move.number else { return .waiting }
         return try await take(copy == .active ? .clean : .keep, of: move)
     }
 
@@ -256,7 +258,7 @@ public struct MoveDriver: Sendable {
             operations.options.logger.debug("the source of move \(move.number) does not answer: \(error)")
         }
         func isReleased() -> Bool {
-            move.phase == .sealed && operations.fleetMap()?.epoch(of: move.target) == move.number
+            move.phase == .sealed && operations.fleetView.fleetMap()?.epoch(of: move.target) == move.number
         }
         let end = isAborted || isReleased() || isOverruled(move) ? .aborted : try await end(of: move)
         if isReleased() { return try await take(.activate, of: move) }
@@ -285,7 +287,7 @@ public struct MoveDriver: Sendable {
     }
 
     private func take(_ step: MoveStepCommand.Step, of move: LocalMove) async throws(OperationError) -> Progress {
-        try await operations.proposeMove(.moveStep(MoveStepCommand(move.number, step)))
+        try await coordinator.proposeMove(.moveStep(MoveStepCommand(move.number, step)))
         return .advanced
     }
 
@@ -310,13 +312,13 @@ public struct MoveDriver: Sendable {
         case (.staging, _):
             // A residency rule may have been set since the root checked the move.
             try await operations.requireResidency(on: move.target, under: move.applied(to: map))
-            let problems = try await operations.retentionProblems(of: move)
+            let problems = try await coordinator.retentionProblems(of: move)
             guard problems.isEmpty else { return try await take(.abort(problems), of: move) }
         case (.sealed, .frozen): return try await take(.release, of: move)
         case (.sealed, _), (.active, _):
             // Either this node is behind its log, or the target's copy is from before the root was restored.
             guard try await operations.movePart(of: move.source)?.move == move else { return .waiting }
-            try await operations.take(.keep, of: move, on: move.target)
+            try await coordinator.take(.keep, of: move, on: move.target)
             return try await take(.abort([Self.numberProblem(move, on: move.target)]), of: move)
         default: return try await take(.abort(target.problems), of: move)
         }
@@ -346,7 +348,7 @@ public struct MoveDriver: Sendable {
         pass = next.batch == nil ? nil : next
         guard let batch = next.batch else { return .advanced }
         guard batch.problems.isEmpty else { return try await take(.abort(batch.problems), of: move) }
-        guard let differences = try await operations.differences(from: batch, on: move.target) else {
+        guard let differences = try await coordinator.differences(from: batch, on: move.target) else {
             pass = nil
             return .advanced
         }

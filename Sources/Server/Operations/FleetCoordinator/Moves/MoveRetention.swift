@@ -21,14 +21,15 @@ private struct RetentionField: Decodable {
     }
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     private static let limitsMilliseconds = 2_000
 
     /// On the source, names the limits under which the target would drop history that the subtree has now.
     func retentionProblems(of move: LocalMove) async throws(OperationError) -> [String] {
         let lower = try await limitDifferences(of: move).filter { $0.target < $0.source }
         guard !lower.isEmpty else { return [] }
-        let needed = try await readMove(.fleet) { [now = now().nanoseconds] reader throws(StoreError) in
+        let needed = try await operations.readMove(.fleet) {
+            [now = operations.now().nanoseconds] reader throws(StoreError) in
             try reader.limitsNeeded(by: move.subtree, atNanoseconds: now)
         }
         return lower.filter { needed[$0.name] ?? 0 > $0.target }
@@ -55,8 +56,8 @@ extension MemoryOperations {
     }
 
     private func limits(of shard: String) async throws(OperationError) -> [String: Int64] {
-        guard shard != shardName else {
-            return try await readMove(.fleet) { reader throws(StoreError) in
+        guard shard != fleetView.shardName else {
+            return try await operations.readMove(.fleet) { reader throws(StoreError) in
                 var limits = try reader.limitsCommand()
                 limits.historyBytes = try reader.retention().textBytes
                 return limits.values
@@ -66,7 +67,7 @@ extension MemoryOperations {
         var request = ShardRequest(
             method: "GET", target: "/api/v2/retention", headers: [], body: [], isRepeatable: true)
         request.timeoutMilliseconds = Self.limitsMilliseconds
-        let response = try await send(request, to: shard, at: nil, as: .fleet)
+        let response = try await operations.send(request, to: shard, at: nil, as: .fleet)
         guard response.status == 200 else { throw response.failure(of: "shard '\(shard)'") }
         return try Wire.decode([String: RetentionField].self, from: response.body).compactMapValues(\.limit)
     }

@@ -38,7 +38,7 @@ public struct MoveReport: Sendable {
     public var copiedItems: UInt64?
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     public static let holdSecondsMax = 3_600
 
     /// Begins a move, which the shards then carry out by themselves.
@@ -48,10 +48,12 @@ extension MemoryOperations {
         if fleet.map.sources(of: subtree) != [request.target] {
             let plan = try await plan(moving: subtree, to: request.target, in: fleet)
             // A move from a silent source would only keep other moves from beginning.
-            _ = try await movePart(of: plan.source)
+            _ = try await operations.movePart(of: plan.source)
         }
         let command = MoveCommand.begin(subtree, target: request.target)
-        let number = try await submitCounting(.fleet(.move(command)), caller, needs: .admin, at: now()).value
+        let number = try await operations.submitCounting(
+            .fleet(.move(command)), caller, needs: .admin, at: operations.now()
+        ).value
         guard number != 0 else { return nil }
         var move = try await recordedMove(UInt64(number), caller)
         if move.state == .running { move.warnings += await retentionWarnings(of: move.plan) }
@@ -65,7 +67,7 @@ extension MemoryOperations {
         let (fleet, subtree) = (try await rootFleet(caller), try request.subtree())
         guard fleet.map.sources(of: subtree) != [request.target] else { return (request.target, MoveSurvey()) }
         let plan = try await plan(moving: subtree, to: request.target, in: fleet)
-        let survey = try await ask(plan.source, MoveSurveyCall(move: plan, map: fleet.map), as: .fleet)
+        let survey = try await operations.ask(plan.source, MoveSurveyCall(move: plan, map: fleet.map), as: .fleet)
         return (plan.source, survey)
     }
 
@@ -77,7 +79,7 @@ extension MemoryOperations {
         let plan = report.move.plan
         do throws(OperationError) {
             for shard in [plan.source, plan.target] {
-                guard let part = try await movePart(of: shard) else { break }
+                guard let part = try await operations.movePart(of: shard) else { break }
                 guard part.move.isSame(as: plan) else {
                     if !part.isFinished { report.move.warnings.append(Self.cleaningText(shard)) }
                     break
@@ -130,10 +132,11 @@ extension MemoryOperations {
         guard (1...Self.holdSecondsMax).contains(seconds) else {
             throw .invalid("ttl_seconds must be between 1 and \(Self.holdSecondsMax)")
         }
-        let until = Timestamp.adding(seconds: Int64(seconds), to: now().nanoseconds)
+        let until = Timestamp.adding(seconds: Int64(seconds), to: operations.now().nanoseconds)
         _ = try await setHold(named: name, until: until, caller)
         return (
-            until, try await readMove(caller) { reader throws(StoreError) in try reader.runningMove()?.plan.number }
+            until,
+            try await operations.readMove(caller) { reader throws(StoreError) in try reader.runningMove()?.plan.number }
         )
     }
 
@@ -148,21 +151,23 @@ extension MemoryOperations {
             throw .invalid("a hold's name must have 1 to \(MoveCommand.holdNameBytesMax) visible ASCII characters")
         }
         let command = MoveCommand.hold(name: name, untilNanoseconds: until)
-        return try await submitCounting(.fleet(.move(command)), caller, needs: .admin, at: now()).value > 0
+        return try await operations.submitCounting(.fleet(.move(command)), caller, needs: .admin, at: operations.now())
+            .value > 0
     }
 
     /// Returns the fleet's current state if this shard is its root, and else has the request forwarded.
     private func rootFleet(_ caller: Caller) async throws(OperationError) -> FleetState {
         try caller.authorize(.admin)
-        try requireRoot(caller)
-        guard let fleet = try await readMove(caller, { $0.fleet }) else {
+        try fleetView.requireRoot(caller)
+        guard let fleet = try await operations.readMove(caller, { $0.fleet }) else {
             throw OperationError(.conflict(FleetState.absenceText))
         }
         return fleet
     }
 
     private func recordedMove(_ number: UInt64, _ caller: Caller) async throws(OperationError) -> Move {
-        guard let move = try await readMove(caller, { reader throws(StoreError) in try reader.move(number) }) else {
+        guard let move = try await operations.readMove(caller, { reader throws(StoreError) in try reader.move(number) })
+        else {
             throw OperationError(.notFound("there is no move \(number) among the last \(Move.keptMax) of this fleet"))
         }
         return move
@@ -178,7 +183,7 @@ extension MemoryOperations {
             throw OperationError(.conflict(error.message))
         }
         try await requireRecovered(and: [plan.source, target])
-        try await requireResidency(on: target, under: plan.applied(to: fleet.map))
+        try await operations.requireResidency(on: target, under: plan.applied(to: fleet.map))
         return plan
     }
 }

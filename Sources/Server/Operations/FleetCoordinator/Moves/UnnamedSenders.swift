@@ -9,7 +9,7 @@ private struct ReportedMove: Decodable, Equatable {
     var state: String
 }
 
-extension MemoryOperations {
+extension FleetCoordinator {
     /// Only a root that has replaced another gives out such versions, because it begins at the time in microseconds.
     private static let replacedRootVersionMin: UInt64 = 1 << 40
 
@@ -26,7 +26,7 @@ extension MemoryOperations {
         var request = ShardRequest(
             method: "GET", target: "/fleet/v1/moves/\(move.number)", headers: [], body: [], isRepeatable: true)
         request.timeoutMilliseconds = Self.describeMilliseconds
-        let response = try await send(request, to: fleet.map.root, at: nil, as: .fleet)
+        let response = try await operations.send(request, to: fleet.map.root, at: nil, as: .fleet)
         guard [200, 404].contains(response.status) else { throw response.failure(of: "the root") }
         let expected = ReportedMove(
             pattern: move.subtree.prefix + "/**",
