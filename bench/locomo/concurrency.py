@@ -33,7 +33,8 @@ def main(directory: str, *executables: str) -> None:
     conversations, questions = locomo.read()
     print(f"## Recall with the models\n\nEach row asks the {len(questions)} questions of LoCoMo once.\n")
     locomo.print_heading(
-        "recall", "clients", "recalls/s", *locomo.COLUMNS, "the node's CPU ms", "reranked", "orders unlike one client's")
+        "recall", "clients", "recalls/s", *locomo.COLUMNS, "the node's CPU ms", "reranked",
+        "orders unlike one client's")
     for prefix, executable in zip(["", "baseline, "], executables):
         with Sandbox(directory, executable) as sandbox:
             store = MnemeStore(sandbox)

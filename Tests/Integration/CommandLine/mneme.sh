@@ -5,7 +5,7 @@ test_mneme_help() {
     is $'MEMORY SUBCOMMANDS:\nDEVELOPER SUBCOMMANDS:' sed -n "1p;\$p" <(mneme commands | grep 'SUBCOMMANDS:$')
     is '' grep_or_nothing '^ {20}' <(mneme commands)
     is 12 grep -cE '^  [a-z]+  +[A-Z]' <(mneme --help)
-    is '' sed -n '24,$p; /.\{81\}/p' <(mneme --help)
+    is '' sed -n "24,\$p; /.\{81\}/p" <(mneme --help)
     has '^  -T, --title <title> +New title' mneme update --help
     has '^  --older-than-days ' mneme help archive purge
     has '^  --endpoints ' mneme --json pending list -h
