@@ -23,6 +23,18 @@ struct RepeatedImportTests {
             """#)
     }
 
+    @Test func `a purged memory counts as removed`() async throws {
+        try await HookMemoryTests().shell(
+            """
+            mneme remember quokka
+            mneme export > all.json
+            mneme forget $(holder quokka)
+            mneme archive purge
+            says 'created 0, .*skipped 1' mneme import all.json --skip-removed
+            says "brought back 'quokka'" mneme import all.json
+            """)
+    }
+
     @Test func `spaces around a title change no memory, and are named in a new one`() async throws {
         try await HookMemoryTests().shell(
             #"""

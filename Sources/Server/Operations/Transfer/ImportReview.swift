@@ -82,7 +82,8 @@ extension MemoryOperations {
             var known = KnownIDs()
             for id in untrimmed { known.titles[id] = try reader.memory(id: id)?.title }
             for id in Set(ids) {
-                let isDeleted = try reader.isDeletedOrErased(id)
+                var isDeleted = try reader.isDeletedOrErased(id)
+                if !isDeleted { isDeleted = try reader.isPurged(id) }
                 let isArchived = try reader.isArchivedOnRequest(id)
                 guard isDeleted || isArchived, try reader.memory(id: id) == nil else { continue }
                 if isDeleted { known.deleted.insert(id) }

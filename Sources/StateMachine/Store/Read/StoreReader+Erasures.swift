@@ -53,6 +53,13 @@ extension StoreReader {
         return try database.row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)]) { _ in true } ?? false
     }
 
+    /// Whether the audit log shows that the memory was purged, and the archive does not have it again.
+    public func isPurged(_ id: String) throws(StoreError) -> Bool {
+        guard database.has(.history), try !isArchived(id) else { return false }
+        let sql = "SELECT 1 FROM changes WHERE id = ?1 AND kind = \(ChangeKind.purged.rawValue)"
+        return try database.row(sql, [.text(id)]) { _ in true } ?? false
+    }
+
     /// Returns the namespace of a memory's last version, or nil if this store has no text of it.
     public func lastNamespace(of id: String) throws(StoreError) -> String? {
         if let last = try history(of: id, before: nil, limit: 1)?.versions.first { return last.memory.namespace }
