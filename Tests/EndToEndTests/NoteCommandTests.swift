@@ -117,6 +117,44 @@ struct NoteCommandTests {
             """#)
     }
 
+    @Test func `ignored files are not read through a link, or from a Git hook`() async throws {
+        try await shell(
+            #"""
+            mkdir private
+            for path in CLAUDE.local private/diary; do echo secret > $path.md; done
+            printf '*.local.md\nprivate/\n' > .gitignore
+            ln -s ../CLAUDE.local.md docs/link.md
+            ln -s ../private docs/folder
+            says 'Git ignores, not read: 2' mneme mine docs
+            echo secret > docs/own.local.md
+            GIT_DIR=$PWD/.git mneme mine docs
+            [ "$(texts)" = 'alpha beta gamma' ]
+            """#)
+    }
+
+    @Test func `the notes of a removed worktree are pruned or archived`() async throws {
+        try await shell(
+            """
+            git worktree add -q ../linked
+            for name in alpha beta; do echo linked > ../linked/docs/$name.md; done
+            mneme mine docs/alpha.md ../linked/docs
+            mneme mine docs/alpha.md docs/gamma.md --json | jq -e '.gone == []'
+            git worktree remove --force ../linked
+            says 'different text from another checkout: 1' mneme mine docs --prune
+            [ "$(texts)" = 'alpha beta gamma' ]
+            mneme export | jq -e '.archived | length == 2'
+            """)
+    }
+
+    @Test func `a note from another repository than the namespace's has that name in its path`() async throws {
+        try await shell(
+            #"""
+            for name in api billing; do git init -q ../all/$name; echo port of $name > ../all/$name/README.md; done
+            mneme mine ../all -n shop
+            says 'is from billing/README.md' mneme search billing
+            """#)
+    }
+
     @Test(arguments: ["", "rm -rf ../copy; git worktree add -q ../copy"])
     func `the text of another checkout is archived, and the summary says so`(setup: String) async throws {
         try await shell(

@@ -56,7 +56,7 @@ enum RecalledText {
     }
 
     static func notePath(of memory: MemoryRecord) {
-        guard let path = NotePath.of(memory.fields["metadata"]?.objectValue ?? JSONObject()) else { return }
+        guard let path = ShownMemory(.object(memory.fields)).path else { return }
         Console.error("note: \(MemoryText.shortID(memory.id)) is from \(path)")
     }
 

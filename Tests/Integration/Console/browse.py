@@ -910,7 +910,7 @@ class Notes(OwnNode):
 
     def mine(self, files):
         """Returns the ids of the notes by their paths in a new repository."""
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve() / "shop"
         subprocess.run(["git", "init", "--quiet", folder], check=True)
         for path, text in files.items():
             (folder / path).parent.mkdir(exist_ok=True)
@@ -938,9 +938,10 @@ class Notes(OwnNode):
     def test_the_path_follows_the_rule_of_the_node(self):
         def note(title, mined_id, source="mine-markdown"):
             metadata = {"mined_from": source, "mined_id": mined_id, "mined_path": "/home/ada/shop/a.md"}
-            return {"title": title, "content": "# Setup\nPort 8001", "metadata": metadata}
+            return {"title": title, "content": "# Setup\nPort 8001", "namespace": "shop", "metadata": metadata}
         examples = [
             (note("Setup (2)", "shop//api/a.md"), "api/a.md"),
+            (note("Setup", "example.com/acme/billing//a.md"), "billing/a.md"),
             (note("ports (2)", "shop//ports.md"), "ports.md"),
             (note("Hosts (2)", "shop//a.md"), "a.md (Hosts)"),
             (note("Setup (part 2)", "shop//a.md"), "a.md (Setup (part 2))"),

@@ -12,7 +12,7 @@ struct IgnoredFiles {
     mutating func add(below folder: String) throws(ToolError) {
         let ancestry = Checkout.ancestry(of: folder)
         guard let top = ancestry.firstIndex(where: { Files.exists($0 + "/.git") }) else { return }
-        if top > 0, Self.git(["check-ignore", "-q", "./" + Files.name(folder)], in: ancestry[1]) != nil { return }
+        if top > 0, Self.isIgnored(folder) { return }
         guard let list = Self.git(["ls-files", "-z", "--others", "--ignored", "--exclude-standard"], in: folder) else {
             guard ancestry[...top].contains(where: { Files.exists($0 + "/.gitignore") }) else { return }
             throw ToolError(
@@ -27,12 +27,18 @@ struct IgnoredFiles {
 
     /// Whether an entry of a folder is ignored, or is a link to something that is.
     func contains(_ name: String, in folder: String) -> Bool {
-        guard !locations.isEmpty else { return false }
         let location = folder + "/" + name
-        return locations.contains(location) || locations.contains(Files.real(location) ?? location)
+        let target = Files.real(location) ?? location
+        return locations.contains(location) || (target != location && Self.isIgnored(target))
+    }
+
+    private static func isIgnored(_ location: String) -> Bool {
+        git(["check-ignore", "-q", "./" + Files.name(location)], in: Files.parent(location)) != nil
     }
 
     private static func git(_ arguments: [String], in folder: String) -> [UInt8]? {
-        CommandCapture.output(of: "git", ["-C", folder] + arguments, bytesMax: .max)
+        // Git sets these for its hooks. They would make it take the folder for the top of the hook's repository.
+        let removals = ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"].flatMap { ["-u", $0] }
+        return CommandCapture.output(of: "env", removals + ["git", "-C", folder] + arguments, bytesMax: .max)
     }
 }

@@ -9,12 +9,15 @@ extension Miner {
         // A note that could not be stored may be the new place of one that is gone.
         summary.shouldPrune = options.prunes && summary.errors == 0
         for (id, parts) in namespace.unseenNotes {
-            guard let location = noteIDs.location(of: id) else { continue }
+            // The note of another checkout is gone with its file, as when a linked worktree is removed.
+            let known = noteIDs.location(of: id)
+            guard let place = known ?? noteIDs.sharedLocation(of: id), let location = known ?? parts.first?.path
+            else { continue }
             if summary.ignored.contains(location) {
                 summary.ignoredButStored.append("\(location) (\(parts.map(\.id).joined(separator: " ")))")
             }
             // Any other error, such as a denied access, does not show that the file is gone.
-            let isGone = folders.contains(where: location.hasPrefix) && access(location, F_OK) != 0 && errno == ENOENT
+            let isGone = folders.contains(where: place.hasPrefix) && access(location, F_OK) != 0 && errno == ENOENT
             guard isGone || emptyNotes.contains(id) else { continue }
             summary.edited += parts.count(where: \.isEdited)
             if parts.allSatisfy(\.isEdited) { continue }

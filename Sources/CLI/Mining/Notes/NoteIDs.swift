@@ -47,9 +47,8 @@ final class NoteIDs {
     func isFromAnotherCheckout(_ part: MinedNamespace.Stored, than location: String) -> Bool {
         guard let tree = worktree(of: location) else { return false }
         if let checkout = part.noteFields["mined_checkout"]?.stringValue, checkout != tree.fingerprint { return true }
-        // A checkout that was moved has left no file at its earlier path.
-        let earlier = part.path ?? tree.root + location.dropFirst(tree.top.count)
-        return earlier != location && Files.exists(earlier)
+        // A checkout that was moved counts as another, since it cannot be told from one that was removed.
+        return (part.path ?? tree.root + location.dropFirst(tree.top.count)) != location
     }
 
     func checkout(of location: String) -> String? { worktree(of: location)?.fingerprint }
@@ -72,6 +71,11 @@ final class NoteIDs {
         // The address of a repository without a remote is its path.
         if project.hasPrefix("~") { return Checkout.home + project.dropFirst() + "/" + path }
         return project.hasPrefix("/") ? project + "/" + path : nil
+    }
+
+    /// For a note that only one checkout has, returns the same path in the checkout of this run.
+    func sharedLocation(of id: String) -> String? {
+        id.firstRange(of: Self.checkoutSeparator).flatMap { location(of: String(id[..<$0.lowerBound])) }
     }
 
     private static func parts(of id: String) -> (project: String, path: Substring)? {

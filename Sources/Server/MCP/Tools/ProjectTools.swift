@@ -232,7 +232,7 @@ enum ProjectTools {
         }
         return joined(
             ["Forgotten. The user can undo this with: mneme revert \(id)"],
-            target.subject.flatMap { NotePath.of($0.metadataObject) }.map(NotePath.adviceAfterRemoval))
+            target.subject.flatMap { ShownMemory($0).path }.map(NotePath.adviceAfterRemoval))
     }
 
     /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an

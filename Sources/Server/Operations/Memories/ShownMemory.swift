@@ -14,21 +14,23 @@ public struct ShownMemory {
     /// The file of a note.
     public let path: String?
 
-    public init(_ memory: Memory) { self.init(memory.title, content: memory.content, metadata: memory.metadataObject) }
+    public init(_ memory: Memory) {
+        self.init(memory.title, content: memory.content, metadata: memory.metadataObject, in: memory.namespace)
+    }
 
     /// Takes a memory as a response has it. One without content keeps its title.
     public init(_ row: JSONValue) {
         self.init(
             row["title"]?.stringValue ?? "", content: row["content"]?.stringValue ?? "",
-            metadata: row["metadata"]?.objectValue ?? JSONObject())
+            metadata: row["metadata"]?.objectValue ?? JSONObject(), in: row["namespace"]?.stringValue ?? "")
     }
 
-    private init(_ stored: String, content: String, metadata: JSONObject) {
+    private init(_ stored: String, content: String, metadata: JSONObject, in namespace: String) {
         let current = DerivedTitle(of: content)
         let isCurrent = current.matches(stored)
         hasDerivedTitle = isCurrent || DerivedTitle.isRecorded(stored, in: metadata)
         let given = metadata[MetadataKey.minedTitle]?[DerivedTitle(of: stored).hash]?.stringValue ?? stored
-        path = NotePath.of(metadata)
+        path = NotePath.of(metadata, in: namespace)
         title = hasDerivedTitle && !isCurrent && !content.isEmpty ? current.text : given
     }
 

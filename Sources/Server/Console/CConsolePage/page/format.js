@@ -118,8 +118,12 @@ function notePath(memory) {
   if (!id) return null;
   // Two checkouts have a note at this path, so only the absolute path tells them apart.
   if (id.includes('#checkout-')) return name(memory.metadata.mined_path);
-  if (id.includes('//')) return id.slice(id.indexOf('//') + 2);
-  return id.startsWith('/') ? id : null;
+  const mark = id.indexOf('//');
+  if (mark < 0) return id.startsWith('/') ? id : null;
+  const path = id.slice(mark + 2);
+  const repository = id.slice(0, mark).split('/').pop();
+  const isNamed = (name(memory.namespace) ?? '').toLowerCase().split('/').includes(repository?.toLowerCase() ?? '');
+  return isNamed || !repository ? path : `${repository}/${path}`;
 }
 
 /** The path, and the title if that says something else. It follows the node's `ShownMemory`. */
