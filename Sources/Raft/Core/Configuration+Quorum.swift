@@ -1,6 +1,6 @@
 // Quorum arithmetic for elections, commits and read rounds, including joint configurations (thesis §4.3).
 //
-// This is the only definition of a majority, so no caller can miscount one (bug 14 in docs/internals/bug-catalogue.md).
+// This is the only definition of a majority, so no caller can miscount one (bug 14 in Tests/bug-catalogue.md).
 // It must not depend on the log, the role or a clock.
 
 /// The result of an election so far.

@@ -1,5 +1,5 @@
 /// The members and voters of the cluster. A configuration takes effect as soon as its entry is appended to the log
-/// (thesis §4.1), not when it is committed or applied (bug 25 in docs/internals/bug-catalogue.md).
+/// (thesis §4.1), not when it is committed or applied (bug 25 in Tests/bug-catalogue.md).
 ///
 /// A member is a voter, an outgoing voter, both, or a learner. Learners receive all entries but count in no quorum.
 /// Configurations are immutable; a change produces a new value (`Configuration+Change`).

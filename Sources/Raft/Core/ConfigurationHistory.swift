@@ -1,6 +1,6 @@
 /// The configurations in this node's log, from the last applied one to the newest.
 ///
-/// The newest is active whether or not it is committed (thesis §4.1; bug 25 in docs/internals/bug-catalogue.md). The
+/// The newest is active whether or not it is committed (thesis §4.1; bug 25 in Tests/bug-catalogue.md). The
 /// earlier ones are needed to roll back when the log is truncated, possibly by several configurations (bugs 29, 31,
 /// 32). The list is never empty and must not contain a configuration whose entry has been truncated.
 package struct ConfigurationHistory: Hashable, Sendable {

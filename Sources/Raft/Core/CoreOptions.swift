@@ -18,7 +18,7 @@ public struct CoreOptions: Hashable, Sendable {
     public var inflightBytesMax: Int
     public var inflightMessagesMax: Int
     /// The maximum bytes appended but not yet committed. Above it, the leader rejects proposals, so that the
-    /// uncommitted tail cannot grow without limit (bug 71 in docs/internals/bug-catalogue.md).
+    /// uncommitted tail cannot grow without limit (bug 71 in Tests/bug-catalogue.md).
     public var uncommittedBytesMax: Int
     /// The maximum bytes committed but not yet applied. Above it, a leader rejects proposals and a follower rejects
     /// entries (bug 72).

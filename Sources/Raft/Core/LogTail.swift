@@ -12,7 +12,7 @@ public struct LogTail: Sendable {
     private var storage: [Entry]
     /// Prefix sums: `costs[i]` is the total `costBytes` of the entries added through `storage[i]`. The cost of any
     /// range is a difference of two sums, so there is no separate byte counter to reset on a term change (bug 71 in
-    /// docs/internals/bug-catalogue.md).
+    /// Tests/bug-catalogue.md).
     private var costs: [Int]
     private var head: Int
     private var costBeforeHead: Int

@@ -12,7 +12,7 @@ public struct Member: Hashable, Sendable {
     public var address: String
     /// Identifies the node's data directory. It is zero until a leader first hears from the node and records it. After
     /// that, messages from a different directory with the same node id are ignored, because a wiped node has lost its
-    /// votes (bug 9 in docs/internals/bug-catalogue.md).
+    /// votes (bug 9 in Tests/bug-catalogue.md).
     public var incarnation: UInt64
     /// The voters with the highest priority are preferred as leader.
     public var priority: UInt8

@@ -8,7 +8,7 @@ public struct Message: Hashable, Sendable {
     public var term: Term
     /// Identifies the sender's data directory, or is zero if unspecified. A member that lost its directory, and with it
     /// its votes, restarts with a different incarnation, and its messages are ignored (bug 9 in
-    /// docs/internals/bug-catalogue.md).
+    /// Tests/bug-catalogue.md).
     public var incarnation: UInt64
     public var body: MessageBody
 

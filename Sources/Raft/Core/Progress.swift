@@ -1,7 +1,7 @@
 /// The leader's replication state for one peer: the match and next indexes and the in-flight window.
 ///
 /// `match` never decreases within a term. Every wait has a timeout, so that a stalled follower cannot block the
-/// pipeline (bug 39 in docs/internals/bug-catalogue.md).
+/// pipeline (bug 39 in Tests/bug-catalogue.md).
 public struct Progress: Hashable, Sendable {
     /// How the leader is currently replicating to the peer.
     public enum State: String, Sendable {

@@ -2,7 +2,7 @@
 // recording the members' incarnations (data directory ids) and the cluster's feature level.
 //
 // A node that is far behind or unresponsive must never be promoted, because it would stall commits (bug 36 in
-// docs/internals/bug-catalogue.md). None of this is urgent, so it runs on ticks.
+// Tests/bug-catalogue.md). None of this is urgent, so it runs on ticks.
 
 /// Tracks a learner's catch-up rounds (thesis §4.2.1). A round ends when the peer has every entry that the log had when
 /// the round started. A peer that finishes a round within an election timeout would not delay commits for longer than

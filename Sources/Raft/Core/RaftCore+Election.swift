@@ -92,7 +92,7 @@ extension RaftCore {
     }
 
     /// Becomes a follower of `leader` (nil if unknown) in `term`, which may be the current term. It never changes the
-    /// log, and never changes the vote within a term (bugs 20 and 2 in docs/internals/bug-catalogue.md).
+    /// log, and never changes the vote within a term (bugs 20 and 2 in Tests/bug-catalogue.md).
     mutating func becomeFollower(term newTerm: Term, leader newLeader: NodeID?) {
         Invariant.require(.termNeverDecreases, newTerm >= term, "term \(term) to \(newTerm)")
         let termChanged = newTerm > term

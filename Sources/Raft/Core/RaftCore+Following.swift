@@ -1,7 +1,7 @@
 /// The follower's side of replication: accepting entries, acknowledging durable ones and advancing the commit index.
 ///
 /// This extension maintains `verified` and `acknowledged`. It must never truncate the log without a real conflict, or a
-/// delayed append could remove committed entries (bug 11 in docs/internals/bug-catalogue.md). It must also never
+/// delayed append could remove committed entries (bug 11 in Tests/bug-catalogue.md). It must also never
 /// truncate at or below the commit index, or acknowledge entries that are not durable (invariants 7 and 9 in
 /// Invariants.swift).
 extension RaftCore {

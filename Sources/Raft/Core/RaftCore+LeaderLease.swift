@@ -2,7 +2,7 @@
 // election timeout. While a quorum's promises last, the leader serves reads without a confirmation round.
 //
 // Both sides use monotonic time instead of ticks, which can arrive late and in bursts (bug 48 in
-// docs/internals/bug-catalogue.md). The leader measures from when it *sent* the round, and followers from the later
+// Tests/bug-catalogue.md). The leader measures from when it *sent* the round, and followers from the later
 // time at which they handled it. The leader also shortens its lease by the allowed clock drift. The safety of the log
 // must never depend on leases.
 

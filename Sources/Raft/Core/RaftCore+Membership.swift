@@ -2,7 +2,7 @@
 /// automatically.
 ///
 /// This extension maintains the configuration history. The leader must not append a configuration until it has
-/// committed an entry of its own term (Ongaro's 2015 erratum to the thesis; bug 24 in docs/internals/bug-catalogue.md)
+/// committed an entry of its own term (Ongaro's 2015 erratum to the thesis; bug 24 in Tests/bug-catalogue.md)
 /// and the active configuration is committed (bug 26). Otherwise two configurations could have quorums that do not
 /// intersect.
 extension RaftCore {

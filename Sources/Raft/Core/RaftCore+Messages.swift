@@ -55,7 +55,7 @@ extension RaftCore {
                 receiveVoteRequest(message, request)
             } else {
                 // A stale sender must learn the current term, or elections can stall forever (bug 37 in
-                // docs/internals/bug-catalogue.md).
+                // Tests/bug-catalogue.md).
                 send(to: message.from, .voteReply(VoteReply(granted: false)))
             }
         case .voteReply(let reply):

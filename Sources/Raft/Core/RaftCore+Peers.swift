@@ -3,7 +3,7 @@
 // A departing (removed) peer must never count in a quorum, and must eventually be dropped from the list.
 
 /// Tracks a removed peer. The leader keeps replicating to it until it learns of its removal, because otherwise it would
-/// keep requesting votes (bug 34 in docs/internals/bug-catalogue.md).
+/// keep requesting votes (bug 34 in Tests/bug-catalogue.md).
 package struct Departure: Hashable, Sendable {
     /// The index of the configuration that removed the peer.
     package var index: LogIndex

@@ -2,7 +2,7 @@
 // held until a write completes, and `durableIndex`.
 //
 // A completed write must never count for entries that were replaced after it was requested (bug 17 in
-// docs/internals/bug-catalogue.md).
+// Tests/bug-catalogue.md).
 
 /// The changes that the current step needs to persist. They become one `PersistRequest` at the end of the step.
 struct StagedWrite: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// Proposals: the leader appends them, followers forward them, and a node without a leader rejects them.
 ///
 /// A proposal must never be appended twice, even if the message that forwards it is duplicated (bug 70 in
-/// docs/internals/bug-catalogue.md). A rejection guarantees that nothing was appended. Without a rejection, the outcome
+/// Tests/bug-catalogue.md). A rejection guarantees that nothing was appended. Without a rejection, the outcome
 /// is unknown until the proposing node learns it from the entries it applies.
 extension RaftCore {
     mutating func propose(_ proposals: [Proposal]) {

@@ -2,7 +2,7 @@
 // waiting reads, then returns its commit index. No round is needed if a follower's request already confirms it.
 //
 // A read could be stale if it were served before an entry of the leader's term is committed (bugs 45 and 46 in
-// docs/internals/bug-catalogue.md), or using a round that started before the read arrived (invariant 10 in
+// Tests/bug-catalogue.md), or using a round that started before the read arrived (invariant 10 in
 // Invariants.swift).
 
 /// A follower's ReadIndex request, which covers all reads waiting on that follower.

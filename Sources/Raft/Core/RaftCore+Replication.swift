@@ -1,7 +1,7 @@
 /// The leader's side of replication: sending entries, handling responses and advancing the commit index.
 ///
 /// Entries in an append must directly follow `previous`, without gaps (bugs 12 and 13 in
-/// docs/internals/bug-catalogue.md). The leader must never commit an entry of another term by counting replicas (bug
+/// Tests/bug-catalogue.md). The leader must never commit an entry of another term by counting replicas (bug
 /// 10), or count non-voters (bug 15).
 extension RaftCore {
     /// What a slow link carries in an election timeout: 0.5 Mbit/s by default. On a slower one, entries are sent again

@@ -1,7 +1,7 @@
 /// Catches up peers that are behind the in-memory tail, using disk reads or snapshots, and updates the local log after
 /// a snapshot installation or compaction.
 ///
-/// An old snapshot must never move the state machine backwards (bugs 55 and 56 in docs/internals/bug-catalogue.md).
+/// An old snapshot must never move the state machine backwards (bugs 55 and 56 in Tests/bug-catalogue.md).
 /// Entries after a snapshot are kept only if the log matches the snapshot (bug 30; invariant 14 in Invariants.swift).
 extension RaftCore {
     // MARK: Leader

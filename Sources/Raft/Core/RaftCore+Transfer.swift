@@ -2,7 +2,7 @@
 // lead effectively.
 //
 // Every transfer has a deadline, so that a failed one cannot block writes forever (bug 40 in
-// docs/internals/bug-catalogue.md), and automatic attempts are rate limited. The leader must not accept proposals
+// Tests/bug-catalogue.md), and automatic attempts are rate limited. The leader must not accept proposals
 // during a transfer, or serve reads under the leader lease in a term in which it started one (bug 47).
 
 /// A leadership transfer in progress.

@@ -96,7 +96,7 @@ extension RaftCore {
     }
 
     /// Whether the log write in progress has taken a full election timeout, and one more for each 4 MiB. Such a node
-    /// must neither campaign nor keep a faster one from leading (bugs 38 and 44 in docs/internals/bug-catalogue.md).
+    /// must neither campaign nor keep a faster one from leading (bugs 38 and 44 in Tests/bug-catalogue.md).
     var writeIsOverdue: Bool {
         guard let oldest = pendingWrites.first else { return false }
         let bytes = log.bytes(after: durableIndex, through: oldest.lastIndex)

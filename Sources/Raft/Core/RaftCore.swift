@@ -72,7 +72,7 @@ public struct RaftCore: Sendable {
 
     // Leader.
     /// The term that this node won. New entries get this term, even if the current term has risen since
-    /// (bug 5 in docs/internals/bug-catalogue.md).
+    /// (bug 5 in Tests/bug-catalogue.md).
     package internal(set) var leaderTerm: Term = .zero
     package internal(set) var peers: [Progress] = []
     package internal(set) var commitCheckNeeded = false

@@ -1,5 +1,5 @@
 /// Deduplicates the proposals that one node forwarded to the leader in this term, so that a duplicated message does not
-/// append a command twice (bug 70 in docs/internals/bug-catalogue.md).
+/// append a command twice (bug 70 in Tests/bug-catalogue.md).
 ///
 /// It is a sliding window of `windowCount` nonces, and nonces older than the window count as seen. It relies on two
 /// guarantees: nonces increase with every proposal and by more than a window with every restart, and a leader accepts

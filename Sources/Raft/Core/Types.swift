@@ -51,7 +51,7 @@ public struct LogPosition: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(index)@\(term)" }
 
     /// "At least as up to date" of the paper §5.4.1. It compares the last terms before the indexes; the reverse order
-    /// could elect a stale node (bug 7 in docs/internals/bug-catalogue.md).
+    /// could elect a stale node (bug 7 in Tests/bug-catalogue.md).
     public func isAtLeastAsUpToDate(as other: LogPosition) -> Bool {
         term != other.term ? term > other.term : index >= other.index
     }

@@ -72,7 +72,7 @@ final class PosixFile: DiskFile {
     func sync() throws(DiskError) {
         while fdatasync(descriptor) != 0 {
             // An interrupted sync has not reported a write error, so it is safe to retry. All other errors are final,
-            // because a retry could succeed although the data was lost (bug 68 in docs/internals/bug-catalogue.md).
+            // because a retry could succeed although the data was lost (bug 68 in Tests/bug-catalogue.md).
             if errno == EINTR { continue }
             throw posixError(.sync, path: path)
         }

@@ -2,7 +2,7 @@
 ///
 /// The old directory is moved aside, never deleted. The node then joins as a learner that replaces the old id and
 /// receives all data from its peers. The old id is never reused, because its votes may have been lost (bug 9 in
-/// docs/internals/bug-catalogue.md).
+/// Tests/bug-catalogue.md).
 public enum DirectoryRebuild {
     /// The location of the old directory and the old and new identities.
     public struct Outcome: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// The cluster, node and incarnation that a log directory belongs to.
 ///
 /// An identity is generated when the directory is initialized and never changes. Ids are never reused, and a wiped
-/// directory is not the same node as before, because it has lost its votes (bug 9 in docs/internals/bug-catalogue.md).
+/// directory is not the same node as before, because it has lost its votes (bug 9 in Tests/bug-catalogue.md).
 public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
     /// 16 bytes.
     public var clusterID: [UInt8]

@@ -120,7 +120,7 @@ struct LogOpening {
     }
 
     /// Completes recovery, raising the term to that of the last entry if necessary, so that a restart never lowers it
-    /// (bug 3 in docs/internals/bug-catalogue.md). An interrupted request may have persisted entries without their hard
+    /// (bug 3 in Tests/bug-catalogue.md). An interrupted request may have persisted entries without their hard
     /// state. That is safe, because none of it was acknowledged, and a vote in that term would have been durable before
     /// it was sent.
     private func finish(

@@ -19,7 +19,7 @@ struct LogReplay {
     private(set) var lastDecision: RecoveryDecision = .clean
 
     /// Reads all segment headers. Order and range come from the headers alone, because a file's name may disagree with
-    /// its content (bug 65 in docs/internals/bug-catalogue.md).
+    /// its content (bug 65 in Tests/bug-catalogue.md).
     init(disk: any Disk, readIndexSpacingBytes: Int) throws(LogError) {
         self.disk = disk
         self.extents = LogExtents(spacingBytes: readIndexSpacingBytes)

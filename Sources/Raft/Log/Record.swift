@@ -7,7 +7,7 @@ enum RecordType: UInt8, Sendable, CaseIterable {
     /// Entries with ascending indexes, stored as they were replicated.
     case entries = 1
     /// Term, vote and commit hint, always in one record so that a crash cannot separate them (bug 1 in
-    /// docs/internals/bug-catalogue.md).
+    /// Tests/bug-catalogue.md).
     case hardState = 2
     /// Removes every entry at or above an index. As a record, a truncation is durable and is replayed in order with the
     /// entries (bugs 61, 66).

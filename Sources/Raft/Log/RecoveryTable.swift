@@ -86,7 +86,7 @@ enum RecoveryTable {
             isBelowKnownDurable: true,
             decision: .corrupt("the state machine has applied the entries that belong here, so they were durable")),
         // 8. Only one write of bounded size is in flight, so it cannot explain damage beyond it (bug 63 in
-        //    docs/internals/bug-catalogue.md).
+        //    Tests/bug-catalogue.md).
         RecoveryRow(
             exceedsBatch: true, decision: .corrupt("the damage is too large to be caused by one interrupted write")),
         // 9. Sectors are written whole or not at all, and unwritten ones are zero, so this is a torn write (bug 62).

@@ -1,7 +1,7 @@
 /// The first page of a segment file, with the segment's position in the log and its checksum salt.
 ///
 /// The page never changes after the file gets its final name. It is authoritative; the file name repeats two of its
-/// fields only for readability, and may disagree with it (bug 65 in docs/internals/bug-catalogue.md).
+/// fields only for readability, and may disagree with it (bug 65 in Tests/bug-catalogue.md).
 struct SegmentHeader: Hashable, Sendable {
     /// Grows by one from segment to segment, without gaps.
     var sequence: UInt64

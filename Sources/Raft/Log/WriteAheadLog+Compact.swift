@@ -4,7 +4,7 @@ import Failpoint
 ///
 /// A file is removed only after the record that makes it obsolete is durable. Files are removed oldest first, and each
 /// removal is durable before the next, so that a crash never leaves a gap in the log (bugs 60 and 64 in
-/// docs/internals/bug-catalogue.md).
+/// Tests/bug-catalogue.md).
 extension WriteAheadLog {
     /// Moves the base to `position` and removes the segments that have no later entries. It is idempotent.
     ///

@@ -1,7 +1,7 @@
 // A node's write-ahead log, stored in segment files with chained checksums. This file has its state and `open`.
 //
 // The log must stop after any failed write or sync, because the kernel may have dropped the pages (bug 68 in
-// docs/internals/bug-catalogue.md). It never truncates damage that an interrupted write cannot explain, and must be
+// Tests/bug-catalogue.md). It never truncates damage that an interrupted write cannot explain, and must be
 // used from a single queue.
 
 /// The state of the log as found by `WriteAheadLog.open`.

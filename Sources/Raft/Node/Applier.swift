@@ -3,7 +3,7 @@ import Failpoint
 /// Applies committed entries to the state machine in batches and completes their waiters.
 ///
 /// Entries and snapshot installations go through the same queue, so an old snapshot cannot overwrite newer state (bug
-/// 56 in docs/internals/bug-catalogue.md). An index is never applied twice or out of order, and nothing is applied
+/// 56 in Tests/bug-catalogue.md). An index is never applied twice or out of order, and nothing is applied
 /// after the state machine has failed.
 final class Applier: @unchecked Sendable {
     // Sendable: the variables are accessed only on `serialQueue`, and everything else is Sendable.

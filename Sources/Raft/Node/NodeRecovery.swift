@@ -17,7 +17,7 @@ public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     /// The log ends before the state machine's applied index, and no snapshot explains it.
     case logBehindState(logLast: LogIndex, applied: LogIndex)
     /// The log begins after the state machine's applied index, so the entries in between are gone (bug 52 in
-    /// docs/internals/bug-catalogue.md).
+    /// Tests/bug-catalogue.md).
     case gap(logFirst: LogIndex, applied: LogIndex)
     /// The log's entry at the applied index has another term than the one that was applied.
     case termMismatch(applied: LogPosition, logTerm: Term)

@@ -143,7 +143,7 @@ public struct StateMachineDiskSpace: Hashable, Sendable {
 /// A deterministic state machine that Raft replicates by applying commands and transferring snapshots.
 public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// Returns the current applied position. At startup it must come from the database itself, not from a file or
-    /// directory name (bug 53 in docs/internals/bug-catalogue.md). Thread-safe.
+    /// directory name (bug 53 in Tests/bug-catalogue.md). Thread-safe.
     func appliedPosition() -> AppliedPosition
     /// Returns the digest after the entry at `index`, or nil if it is not available. Thread-safe.
     func digest(at index: LogIndex) -> [UInt8]?

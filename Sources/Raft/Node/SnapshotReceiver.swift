@@ -115,7 +115,7 @@ struct SnapshotReceiver {
         // leader whose log starts after the snapshot would offer the same snapshot forever.
         if chunk.position.index <= applied { return [done(chunk.identifier, chunk.content.totalBytes, to: from)] }
         // This node has already committed these entries, so the snapshot could only move it backwards (bug 55 in
-        // docs/internals/bug-catalogue.md).
+        // Tests/bug-catalogue.md).
         guard chunk.position.index > commit else { return [refuse(chunk.identifier, to: from)] }
         guard hasDiskSpace else { return [diskFullProblem(chunk, from), refuse(chunk.identifier, to: from)] }
         guard formats.contains(chunk.format) else {

@@ -11,7 +11,7 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         /// The dialer has the same id as the node it dialed.
         case ownID = 5
         /// The id belongs to a member that is recorded with a different data directory, so the dialer may have lost its
-        /// votes (bug 9 in docs/internals/bug-catalogue.md).
+        /// votes (bug 9 in Tests/bug-catalogue.md).
         case otherDirectory = 6
         /// The id was removed from the cluster.
         case removed = 7

@@ -11,7 +11,7 @@ import Synchronization
 ///
 /// A write returns only after this node has applied it. A proposal is retried only if it was refused before being
 /// appended to the log, because retrying a write with an unknown outcome could apply it twice (bug 70 in
-/// docs/internals/bug-catalogue.md).
+/// Tests/bug-catalogue.md).
 final class ReplicatedMemoryService: MemoryService {
     let node: RaftNode
     let store: MemoryStore
