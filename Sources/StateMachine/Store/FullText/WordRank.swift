@@ -16,7 +16,8 @@ final class WordRank {
         /// The score of one occurrence in a row of average length (the IDF).
         var weight: Double
     }
-    /// The BM25 parameters k1 (term frequency saturation) and b (length normalization).
+    /// The BM25 parameters k1 (term frequency saturation) and b (length normalization). FTS5 uses 0.75 for b, and so
+    /// prefers a short, unrelated row to a long one that has the requested number.
     private static let saturation = 1.2
     private static let lengthShare = 0.3
 

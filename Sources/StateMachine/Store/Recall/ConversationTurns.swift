@@ -6,9 +6,11 @@ import Glibc
 /// To the reranker, *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more similar to
 /// the query.
 enum ConversationTurns {
-    /// The boost for a turn whose speaker is named in the query.
+    /// The boost for a turn whose speaker is named in the query. It is small, because one speaker may also report on
+    /// another.
     static let speakerBoost = 0.15
-    /// A reply that scores below the preceding turn gains this fraction of the difference.
+    /// A reply that scores below the preceding turn gains this fraction of the difference. The turn that asks is most
+    /// similar to the query, but the next turn has the answer.
     static let replyGapFraction = 0.6
     /// Further speakers are sought in this many leading bytes.
     private static let openingBytes = 2_048

@@ -2,6 +2,10 @@
 ///
 /// A hit's score cannot tell, because it is relative to the other matches and grows when a reranker reads the hit.
 /// Relevance uses neither word frequencies nor the reranker, so it does not change with the store's size or the load.
+///
+/// The reranker's logit is also as low for paraphrased answers as for unrelated texts. Neither it nor relevance
+/// separates an unanswerable question about a known person from a paraphrased question that has an answer. The
+/// constants were chosen on the development half of `make eval`.
 struct Relevance {
     /// What a text with all words of the query earns by them alone, if it was also compared by meaning.
     private static let allWords = 0.4

@@ -31,7 +31,8 @@ final class RowTextCache: Sendable {
     /// Whether rows that are added now are likely to stay. An eviction frees less than this requires.
     var hasRoom: Bool { heapBytes < bytesMax / 16 * 15 }
 
-    /// Whether at least half of these texts fit.
+    /// Whether at least half of these texts fit. Only then does a recall over all rows use cached rows and posting
+    /// lists.
     func holdsMost(of totals: TextTotals) -> Bool { TokenSequence.heapBytes(of: totals) <= 2 * bytesMax }
 
     /// Returns each row's text, if it is cached for the snapshot.

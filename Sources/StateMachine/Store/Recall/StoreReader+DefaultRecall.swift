@@ -3,7 +3,7 @@ import Glibc
 /// The default ranking, which blends lexical (BM25) and semantic scores and gives a bonus to the neighbours of good
 /// matches: the rows stored just before and after them in the same namespace.
 ///
-/// docs/internals/ranking.md explains how the candidates and weights were chosen. Values that change with use are
+/// docs/internals/ranking.md has the formulas for the candidates and the scores. Values that change with use are
 /// ignored, because recalling a memory does not make it more relevant. The number of rows scored is bounded however
 /// common the terms are, but the result is never empty if a row that passes the filters contains one of them.
 extension StoreReader {
@@ -12,6 +12,10 @@ extension StoreReader {
         static let semantic = 0.5
         /// The semantic weight among rows of a given likeness. The more alike they are, as the turns of a conversation,
         /// the less their vectors tell them apart. It was measured only for English with the built-in English models.
+        ///
+        /// The likeness is about 0.13 among notes, 0.3 among functions and 0.6 in a conversation. The rule was chosen
+        /// on notes, conversations and half of CoSQA's development queries. A fixed 0.7 costs some conversations 3 to 6
+        /// points of R@1. Vectors alone, and reciprocal-rank fusion, miss a quarter or more of exact identifiers.
         static func semantic(atLikeness likeness: Double) -> Double {
             min(0.75, max(semantic, 1.125 - 1.25 * likeness))
         }
@@ -30,7 +34,8 @@ extension StoreReader {
         /// The fraction of its weight that a relative time word such as *yesterday* keeps. In a memory it usually
         /// refers to a different day.
         static let relativeWord = 0.1
-        /// The fractions of a good match's score that the following and the preceding row receive.
+        /// The fractions of a good match's score that the following and the preceding row receive. An answer may be
+        /// next to the memory that has the words of the query, and usually follows it.
         static let following = 0.2
         static let preceding = 0.05
         /// The factor by which the neighbour bonus decays with each further row of distance.

@@ -5,10 +5,14 @@ import Synchronization
 ///
 /// A namespace's lookup is loaded by its first query, and from then on apply keeps it current. Once clients have stored
 /// into many namespaces, the other small ones are preloaded together, which costs less than loading each alone.
+///
+/// A full-text query would force a commit for each write. Unless the store is small, only a namespace's newest texts
+/// match by content, because matching all of them would need the whole text index in memory.
 final class TitleLookups: @unchecked Sendable {
     // Sendable: the segmenter, the variables and the lookups in them are accessed only while `lock` is held.
 
-    /// A lookup with at most this many rows is quick to load again, so it may be evicted. Larger ones stay.
+    /// A lookup with at most this many rows is quick to load again, so it may be evicted. Larger ones stay. With a
+    /// fixed budget, a few large namespaces would evict each other, and every store would wait for a load.
     private static let evictableRowsMax = 256
     /// The most lookups that are kept before the least recently used half of the evictable ones is dropped.
     private static let lookupsMax = 2_048

@@ -1,4 +1,8 @@
 // Ranking across the shards of a fleet. docs/internals/ranking.md describes the two rounds.
+//
+// The cost is a second round trip and a second search for candidates. Scoring on one node would need rows that are not
+// candidates, such as neighbours and corrections. The rounds may read different snapshots, because the basis only
+// affects scores.
 
 /// What a score depends on besides its own row, taken over all shards. Stores that rank by the same basis give scores
 /// that can be compared.
