@@ -14,7 +14,8 @@ public struct RecordFields {
     private let location: String
 
     /// Parses the body of a request.
-    /// - Parameter verbatim: The field of each step or read that is kept as it was sent.
+    /// - Parameter verbatim: The field of each step or read that is kept as it was sent. Parsing and writing it again
+    /// would reorder members and round numbers.
     public init(_ request: APIRequest, verbatim: String? = nil) throws(APIFailure) {
         let body: JSONValue
         do {

@@ -5,7 +5,8 @@ import StateMachine
 ///
 /// In each round the node compares its table with that of one random node, and the two exchange the records that
 /// differ. For some rounds after a record has changed, it also sends that to a second node. It has no clock, does no
-/// I/O, and never judges whether a node is alive.
+/// I/O, and never judges whether a node is alive. It needs no failure detector such as SWIM, because Raft and a node's
+/// own connections show which nodes are alive.
 public struct Gossip: Sendable {
     /// Every round with such a number goes to a seed, so that groups that have lost each other's addresses meet again.
     static let seedInterval = 10

@@ -1,6 +1,7 @@
 import StateMachine
 
 /// The nodes of one shard, copied from its log. Of two records of a shard, the one with the higher version is newer.
+/// The nodes are not taken from Raft's configuration, where a new zone would be a change of membership.
 public struct ShardRecord: Hashable, Sendable, Codable {
     /// The identity of the shard's cluster.
     public var identity: UInt64

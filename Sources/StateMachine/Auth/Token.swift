@@ -2,6 +2,10 @@
 ///
 /// They travel in the `Credential` of each command, so that apply checks them against the issuer's key at that index.
 /// The signature stays out of the log, because whoever has it can use the token.
+///
+/// An issuer is a kind of key so that it shares the rotation, limits and audit log of keys. Revoking a single token
+/// would need a row for each agent, and so would a token that owns a webhook. `exp` has no tolerance for clock skew,
+/// because an issuer can add its own.
 public struct Token: CommandBody {
     public var agentID: String
     /// The grants that the token asks for. It gets only what its issuer's key allows too.

@@ -7,6 +7,9 @@ public enum Ownership: Hashable, Sendable {
 }
 
 /// What one shard knows about its fleet at one log index.
+///
+/// It is published in memory before the rows of the same entry become readable. A read takes it from there, and queries
+/// the table only if it has changed since the read's snapshot.
 public struct FleetState: Hashable, Sendable {
     public static let secretBytes = 32
     public static let absenceText = "this cluster is in no fleet; found one with `mneme fleet init`"

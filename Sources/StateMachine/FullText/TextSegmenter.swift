@@ -7,6 +7,11 @@
 ///
 /// The segmenter determines token boundaries, and `CharacterTable` classifies the characters. The boundaries must never
 /// change for an existing index (`Schema`). Only one thread may use a segmenter at a time.
+///
+/// Existing tokenizers do not fit. `unicode61`, which v0.6.3 and feature levels below 3 use, makes a Chinese sentence
+/// one word, splits Thai at its vowels and turns `C++` into `C`. FTS5's `trigram` cannot find two-character words,
+/// which most Chinese words are. Dictionaries as in ICU differ between versions, so nodes would delete different
+/// memories in a forget by pattern.
 package final class TextSegmenter {
     package enum Purpose {
         /// Text that is being indexed.

@@ -1,6 +1,7 @@
 /// Fencing: grants tokens, and keeps a write that names an outdated token from taking effect.
 ///
-/// docs/internals/state-machine.md gives the reasons for these rules.
+/// A token is not part of a request's digest, so a client that is unsure about a write can repeat it under a new token,
+/// and it takes effect once.
 extension ApplyContext {
     /// The cap on a token that is derived from the time. It leaves room for 2⁴⁸ further grants below 2⁵³, the limit of
     /// exact integers in JavaScript.
@@ -10,7 +11,8 @@ extension ApplyContext {
     private static let decider = "lease"
 
     /// Returns a token above all earlier ones. It is at least the time in microseconds, so that a cluster which was
-    /// restored from a backup does not repeat the tokens that were granted after that backup.
+    /// restored from a backup does not repeat the tokens that were granted after that backup. A log index would repeat
+    /// them. So would a counter of restores, if one backup is restored twice.
     func nextLeaseToken() throws(StoreError) -> UInt64 {
         let last = try database.integer("SELECT coalesce((SELECT token FROM last_lease_token), 0)")
         let token = max(last + 1, min(entry.time / 1_000, Self.clockTokenMax))
@@ -41,7 +43,8 @@ extension ApplyContext {
     }
 
     /// Rejects the undecided actions that were requested under earlier tokens of a lease, so that no approval can
-    /// overwrite the work of its next holder.
+    /// overwrite the work of its next holder. Checking at approval would need the last token of every name forever.
+    /// Checking that the lease is still held would make almost every approval too late.
     func rejectPendingActions(under name: String) throws(StoreError) {
         let ids = try rows("SELECT pending_id FROM pending_leases WHERE name = ?1 ORDER BY pending_id", [.text(name)]) {
             $0.text(0)

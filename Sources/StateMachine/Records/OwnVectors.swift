@@ -1,6 +1,7 @@
 // The vectors that callers store with their records, from feature level 11 on. No model of the node is involved.
 //
-// All live vectors of a space have one dimension. It is not stored, so a space without live vectors accepts any.
+// All live vectors of a space have one dimension. It is not stored, so a space without live vectors accepts any. A
+// stored setting would have to be cleared when the last record expires, and to be exported.
 
 import VectorIndex
 

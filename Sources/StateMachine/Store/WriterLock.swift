@@ -6,6 +6,9 @@ import Synchronization
 /// entries, so an arriving reader either commits the transaction itself between two batches, or asks the running batch
 /// to end with a commit. A reader never waits for a checkpoint, because a checkpoint starts only after the commit has
 /// been announced here.
+///
+/// Committing at Raft's read barrier would not be enough, because stale reads, webhooks, federation and the embedding
+/// backlog do not use that barrier. The batch after a read is committed too, so that frequent readers do not wait.
 final class WriterLock: Sendable {
     private struct State {
         var isTaken = false

@@ -11,6 +11,11 @@ import Synchronization
 /// Only a comparison that this node requested corrects the clock, because another node's comparison may be stale by the
 /// time it is applied here. After the wall clock jumps, it is on probation (distrusted) for a while. This type does no
 /// I/O; `ClockSyncJob` drives it.
+///
+/// Simpler designs fail. With times in Raft messages, apply would depend on what one node received instead of on the
+/// log. A leader cannot know that its own clock was already wrong when it was elected. With the latest time of any
+/// command, one request through a node that is two days ahead would move the time permanently. An NTP client would add
+/// a network to trust, and would not help clusters without NTP.
 final class ClusterClock: Clock, TimeSource {
     private static let second: UInt64 = 1_000_000_000
     /// A clock within this distance of the agreed time is not corrected. A comparison that takes longer is discarded.

@@ -32,7 +32,7 @@ struct GossipJob: Sendable {
     }
 }
 
-/// The addresses of `--seeds`.
+/// The addresses of `--seeds`. They are host names, because SRV records would need a resolver of our own.
 struct Seeds: Sendable {
     let endpoints: [Endpoint]
     /// Returns the IP addresses of a host name.

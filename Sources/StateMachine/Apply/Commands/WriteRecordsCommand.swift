@@ -1,6 +1,7 @@
 /// Runs steps on records, all or none. Each step sees the earlier ones.
 ///
-/// Records expire by the time of the entry. docs/internals/state-machine.md gives the reasons for these rules.
+/// Records expire by the time of the entry. A refused write rolls back to a savepoint, because checking first would
+/// need a second implementation of all steps.
 public struct WriteRecordsCommand: CommandDefinition {
     static let number: UInt8 = 110
     static let featureLevel = FeatureLevel.records
@@ -125,7 +126,8 @@ private struct StepRunner {
         return nil
     }
 
-    /// Removes the first rows of each range, and leaves the others to a sweep, which hides them at once.
+    /// Removes the first rows of each range, and leaves the others to a sweep, which hides them at once. Deleting in
+    /// several entries would not be atomic, and deleting in one would block apply and need unbounded disk space.
     private mutating func deleteAll(_ selection: RecordSelection) throws(StoreError) -> Outcome? {
         var deleted = 0
         for range in selection.ranges(within: context.entry.auth.permit?.namespaces(for: .write)) {

@@ -2,6 +2,7 @@
 //
 // It is the log index plus an offset. The offset is zero until rows move in from another shard, and then rises so that
 // the clock is ahead of that shard's. A memory therefore keeps its versions when it moves, and never gets one twice.
+// Giving moved rows the target's index would change the versions in history, stored outcomes and approval requests.
 
 extension ApplyContext {
     /// The version of what the current entry writes.

@@ -3,6 +3,10 @@
 /// Each read connection has its own, and extends it from the journal in its snapshot (`TextIndexChanges`) when a read
 /// first searches. It therefore agrees with that snapshot exactly, needs no lock, and costs writes nothing. It holds
 /// hashes of tokens, and no text.
+///
+/// The cost is that a search after a burst of writes first reads up to a whole tail. With one shared tail, every node
+/// would pay for every write. Writing the tail before each search, keeping it in a temporary FTS5 table, or deleting
+/// replaced texts at once would each bring back a segment per commit.
 final class TextTail {
     /// A row that matches a query.
     struct Match {

@@ -1,5 +1,10 @@
 /// The namespaces whose memories a recall reads. Successors, later facts and neighbours are in the namespace of their
 /// hit, so they add none.
+///
+/// A recall needs a commit only if the open transaction wrote within its reach, or if the word counts of that
+/// transaction's texts are not in memory. Its response names the last acknowledged index, but its watch position is
+/// that of the snapshot, so a watch misses nothing. `RecallHistoryRun` compares recalls with those of a store that
+/// commits every entry.
 public struct RecallReach: Sendable {
     let ranges: [NamespaceRange]
 

@@ -3,7 +3,8 @@ import VectorIndex
 /// Ranks records by the cosine between their own vectors and that of a query.
 ///
 /// The order is exact. One scan of the codes of the selected spaces bounds each record's cosine, and its vectors are
-/// read only when that bound could place it on the page.
+/// read only when that bound could place it on the page. A graph for each space would need memory, a file and
+/// rebuilding after an erasure, and would give approximate pages that differ between nodes.
 extension StoreReader {
     private typealias Bounded = (version: Int64, bound: Float)
 
