@@ -7,7 +7,8 @@ public struct RemovalStep: CommandBody {
     /// The cost charged for each row in addition to its text, because removing it changes a page in several indexes.
     public static let rowBytes = 16 << 10
 
-    /// The step ends with the row that brings its total cost to this limit.
+    /// The step ends with the row that brings its total cost to this limit. A memory costs `rowBytes` plus twice its
+    /// texts. The proposer sets the limit to 1/64 of its disk's capacity, between 4 and 8 MiB.
     public var bytesMax: Int
     /// The position at which the previous step stopped, or nil for the first step.
     public var cursor: RemovalCursor?

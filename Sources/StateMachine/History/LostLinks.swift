@@ -4,7 +4,7 @@
 // but those in the history do not. A revert also restores nothing of a deletion after which the id was stored again.
 
 extension PendingRow {
-    /// The field of a waiting revert's payload that counts its lost links.
+    /// The field of a waiting revert's payload that counts its lost links. Its approval fails if it would lose more.
     static let lostLinksKey = "lost_links"
 }
 

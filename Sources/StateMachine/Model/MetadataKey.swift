@@ -43,7 +43,8 @@ package enum MetadataKey {
     package static let importedAuthor = "imported_from_agent_id"
     /// The format from which `mneme mine` read the text.
     package static let minedFrom = "mined_from"
-    /// An object that maps the title under which a note's part was stored to its present title.
+    /// An object that maps a hash of the title under which a note's part was stored to its present title. The value is
+    /// null if the two are the same, or if a user has changed the title.
     package static let minedTitle = "mined_title"
     /// The present date of a note.
     package static let minedDate = "mined_date"

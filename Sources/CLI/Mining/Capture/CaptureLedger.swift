@@ -7,7 +7,7 @@ import TextFormats
 ///
 /// The ledger is kept as records in the store, so it holds on every machine and outlasts the memory's history. It has
 /// no text. What the removal of a memory with a partial entry excludes from a conversation is decided once, and kept
-/// in a further entry.
+/// in a further entry. A conversation that begins with the same two messages as another counts as its fork.
 struct CaptureLedger {
     private static let keyPrefix = ProjectMove.ledgerKeyPrefix
     private static let suffix = "/conversations"

@@ -1,5 +1,8 @@
 /// Provides ranking statistics over only the rows that a key may read. Store-wide statistics would leak information
 /// about other namespaces.
+///
+/// A recall therefore counts each word in the key's own rows. It reads those rows if they are few, and otherwise scans
+/// the rows of each word until it has found 1,000 that the key may read.
 extension StoreReader {
     private static let measuredRowsMax = 64
 
