@@ -2,7 +2,8 @@
 ///
 /// liblz4's own encoders are a poor fit: the fast mode indexes only a twelfth of a dictionary, and the high-compression
 /// mode needs 256 KB of state per call. This encoder builds an immutable index once, which any thread can use. The
-/// format is described in `doc/lz4_Block_format.md` in the LZ4 sources.
+/// format is described in `doc/lz4_Block_format.md` in the LZ4 sources. liblz4 decodes each block before it is
+/// proposed, because an unreadable entry would stop every node.
 struct DictionaryEncoder {
     /// The largest input for which the whole dictionary stays within the maximum match distance. Larger inputs compress
     /// well without a dictionary.

@@ -2,6 +2,10 @@
 ///
 /// Stored entries refer to these bytes by offset, so they must never change. A different dictionary needs a new codec
 /// and feature level. The content affects only the compression ratio: any command can be stored.
+///
+/// A short command has little repetition of its own. A language model listed most of the words, and other languages do
+/// not benefit. A dictionary trained per cluster would fit better, but every reader of a log would need it first, and
+/// it would retain fragments of deleted memories.
 enum EntryDictionary {
     /// Builds below this feature level cannot read an entry that refers to the dictionary.
     static let featureLevel: UInt16 = 7

@@ -2,6 +2,9 @@
 ///
 /// Messages leave in the order in which they were added, unless more than one fragment's worth is waiting. Then the
 /// short messages that keep a leader in office and serve reads overtake the others. Raft tolerates any order.
+///
+/// The core's thread is not held up either: checksums and TLS work on one write at a time, and compression and the log
+/// run on other threads. What remains is one copy of the entry for each message that is sent or received.
 public struct SendQueue {
     /// The next frame to send.
     public struct Outgoing {

@@ -15,7 +15,7 @@ public struct RecordFields {
 
     /// Parses the body of a request.
     /// - Parameter verbatim: The field of each step or read that is kept as it was sent. Parsing and writing it again
-    /// would reorder members and round numbers.
+    ///   would reorder members and round numbers.
     public init(_ request: APIRequest, verbatim: String? = nil) throws(APIFailure) {
         let body: JSONValue
         do {

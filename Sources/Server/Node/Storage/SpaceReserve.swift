@@ -7,6 +7,26 @@ import Synchronization
 ///
 /// Raft cannot tell commands apart, and refuses all of them at half the low watermark. The node that receives a write
 /// therefore decides by its own disk. Equal disks fill together, so all nodes then keep their reserve.
+///
+/// Near the watermark, the store also truncates its write-ahead file at checkpoints, and merges the full-text index as
+/// soon as 1/64 of its memories have gone. If free space shrinks further, the node goes through these stages:
+///
+/// 1. Less than 1.5 low watermarks plus a segment is free, or something is waiting for space. The node compacts the log
+///    to half a segment, and removes snapshots that are not in transit.
+/// 2. Less than half the low watermark (`storageLowBytes`) is free, or the disk has refused a segment or a transaction.
+///    The node accepts no command and no snapshot. A leader refuses proposals with `diskFull` and transfers leadership,
+///    and a follower acknowledges only part of an append. Clients get 503 once no majority has space.
+/// 3. The same, and the other nodes have continued writing. The node accepts another 32 entries of up to 512 bytes, and
+///    then stays behind. If a second node of three fails, writes and membership changes wait, and after a leader change
+///    so do all linearizable reads.
+/// 4. Nothing is free, or a quota is exhausted. A transaction that fails is rolled back, the reserve segment is
+///    removed, and the entries are retried at least once a second. Stale reads continue, unless acknowledged writes
+///    were waiting for their commit. A checkpoint syncs the write-ahead file instead, which is equally durable.
+///
+/// From stage 2 on, the node still writes votes, terms, truncations, configurations, a leader's first entry, and
+/// entries that it had already accepted. They go into the current segment, the spare and the reserve, which at 64 MiB
+/// holds about 700 000 votes. After that an append waits, and nothing is acknowledged. The node makes a checkpoint
+/// every second, so that whole segments can be freed.
 final class SpaceReserve: Sendable {
     private struct State {
         /// The cost of the admitted writes that this node has not applied yet.
