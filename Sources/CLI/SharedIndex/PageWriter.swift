@@ -141,7 +141,8 @@ struct PageWriter {
         try database.run("DELETE FROM \(table) WHERE cluster = $1 AND id = ANY($2) AND \(condition)", cluster, ids)
     }
 
-    /// Returns a statement that takes the cluster and a JSON array of rows, and writes the rows that differ.
+    /// Returns a statement that takes the cluster and a JSON array of rows, and writes the rows that differ. An upsert
+    /// from `COPY` would need a staging table.
     private static func upsert(into table: String, key: [String], _ columns: [String]) -> String {
         func list(_ prefix: String) -> String { columns.map { prefix + $0 }.joined(separator: ", ") }
         let key = key.joined(separator: ", ")

@@ -3,7 +3,8 @@ import Foundation
 /// Adds vectors to the HNSW indexes, on a thread and a connection of its own.
 ///
 /// An insertion takes milliseconds, which the rows must not wait for. Pages therefore write vectors with `indexed` false,
-/// outside the partial index, and this thread sets the flag. It skips locked rows, so it cannot deadlock with a page.
+/// outside the partial index, and this thread sets the flag. It skips locked rows, so it cannot deadlock with a page. A
+/// second position for vectors would need its own handling of deletions and gaps.
 struct VectorIndexer: Sendable {
     /// pgvector's limit for an HNSW index on `halfvec`.
     static let dimensionsMax = 4_000

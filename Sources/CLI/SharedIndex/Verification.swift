@@ -3,7 +3,8 @@ import JSON
 /// Compares a cluster with its rows in the index, while both may be changing.
 ///
 /// It copies the cluster into temporary tables, lets the index catch up with that copy, and compares every column. It
-/// then reads the feed further, and discards the differences in rows that have changed meanwhile.
+/// then reads the feed further, and discards the differences in rows that have changed meanwhile. A stored digest would
+/// not do, because it would still match after someone edited the row.
 package struct Verification {
     package struct Difference {
         package let kind: String

@@ -39,7 +39,8 @@ final class EncoderScratch: @unchecked Sendable {
 /// It allocates nothing. Only attention mixes tokens, and it runs per text, so a text's vector is bit-identical
 /// regardless of which other texts share the pass.
 extension Encoder {
-    /// Embeds several texts in one pass.
+    /// Embeds several texts in one pass. That helps only for texts of a few words: from 16 tokens on, a matrix product
+    /// is limited by arithmetic, not by reading its weights.
     /// - Parameters:
     ///   - texts: Token IDs, each below `vocabularyCount`, and at most `EncoderScratch.tokensMax` in total.
     ///   - output: Called once per text, in order, with a vector of `width` floats that is overwritten afterwards.

@@ -23,6 +23,10 @@ struct Kernels {
 }
 
 /// One implementation of the 8-bit integer matrix product, for one instruction set.
+///
+/// Weights have a scale per output and inputs one per token, so texts in one pass do not affect each other. Attention
+/// and normalization stay in floats. Scales from calibration texts would lower the error, but would need a float pass
+/// at every start and tie the kernels to a language. `integer_body.h` has the arithmetic.
 struct IntegerKernels {
     let table: mneme_integer_kernels
 

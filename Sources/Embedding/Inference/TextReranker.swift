@@ -6,6 +6,8 @@ import Glibc
 /// It uses the same network as the embedder, with a one-output classifier on the first token. It runs for every
 /// candidate of a recall and its scores are never stored, so it uses the faster, less precise integer kernels. A call
 /// computes on its caller's thread and starts no other.
+///
+/// An exit after an early layer would need a trained classifier for each model.
 public final class TextReranker: Sendable {
     /// A query is truncated to this many tokens, including special tokens, to leave space for the text.
     static let questionTokensMax = 64

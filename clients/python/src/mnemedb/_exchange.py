@@ -1,6 +1,8 @@
 """HTTP/1.1 for connections without a proxy, written once for blocking and asynchronous calls.
 
 The transports of httpx take several times as much processor time for a small request.
+aiohttp has no blocking form and urllib3 no asynchronous one, so they would be two ways to fail, for code that must
+know whether a write was sent.
 """
 
 import os

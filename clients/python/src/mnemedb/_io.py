@@ -1,7 +1,8 @@
 """What differs between the blocking and the asynchronous client: connections, pools and waiting.
 
 Everything else is written once, as coroutines over `IO`. With `BlockingIO` they never suspend, so `finish` runs them
-without an event loop.
+without an event loop. With a loop in a background thread, every call would cross threads twice, and programs that fork
+would have a thread. Generating the blocking code would put two copies into the repository.
 """
 
 import asyncio

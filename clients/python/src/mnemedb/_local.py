@@ -1,4 +1,8 @@
-"""The node of a directory. The `mneme` executable does the locking and starting, so all programs agree on them."""
+"""The node of a directory. The `mneme` executable does the locking and starting, so all programs agree on them.
+
+With the server inside the interpreter, several processes could not share a directory, and a fork would copy a running
+node.
+"""
 
 import importlib.metadata
 import json

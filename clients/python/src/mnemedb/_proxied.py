@@ -1,6 +1,7 @@
 """Connections through a proxy of the environment, for which httpx has the protocols.
 
 Each has its own transport, because the time that httpx's pool takes for a request grows with the square of its size.
+The client of httpx is not used, because its redirects could carry a write to another server.
 """
 
 import asyncio

@@ -1,4 +1,8 @@
-"""Sends a request to a cluster: headers, failover, retries, and the meaning of each response."""
+"""Sends a request to a cluster: headers, failover, retries, and the meaning of each response.
+
+Unlike the Swift client, it does not ask a second node while the first is silent, because a blocking call would need a
+thread for that.
+"""
 
 import hashlib
 import itertools
