@@ -2,6 +2,10 @@ import MnemeStore
 
 /// Renames memories at an ai-memory v0.6.3 node by deleting their rows, and then sending the new rows with the links
 /// and standards that the deletion removed.
+///
+/// Before the deletion, `PushPlanner` merges the node's row, so that a later text wins. A dry run then checks that the
+/// node accepts the new row, and `RenameJournal` commits the row's links and standards to the log. If a read fails, the
+/// rename is rejected and retried.
 struct LegacyRename: Sendable {
     struct Removal {
         /// When the journal began to read the node.

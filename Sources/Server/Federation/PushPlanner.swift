@@ -14,6 +14,9 @@ import MnemeStore
 ///   have missed that deletion, so it leaves earlier rows for the node to pull.
 /// - It stamps a restored row with the arrival time of the restore. Its row is therefore merged here before an earlier
 ///   write is sent, and the state machine then gives that write a later timestamp.
+///
+/// Only memories and deletions are relayed. A row that changes nothing here is not, so a mesh converges. An archiving
+/// is not relayed, because the peer may have restored the memory since.
 package struct PushPlanner: Sendable {
     /// How long a row from another store waits before it is relayed to a v0.6.3 node.
     static let relayDelayNanoseconds: Int64 = 2_000_000_000

@@ -7,6 +7,11 @@ import Service
 ///
 /// The node may be their only holder, since it gives up on a failed push. Each is therefore committed as a dead
 /// letter before the deletion, and removed once the node has accepted it. Any leader can finish the rename.
+///
+/// v0.6.3 cannot list its standards. The journal reads those of the memory's old and new namespace, of the namespaces
+/// whose standard it is here, and of all that these inherit from. For a memory with a policy, it reads every namespace
+/// that has memories, with one request each, and later pushes wait. A namespace with a `/` gets the parent that it has
+/// here. A node that denies reads gets this store's standards.
 struct RenameJournal: Sendable {
     private static let unreadable = PushRejection.error(
         "no read of the memory's links and standards, so the rename is postponed")

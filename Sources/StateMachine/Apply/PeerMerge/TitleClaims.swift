@@ -7,6 +7,18 @@
 /// - The id is merged into the holder of its title (`other_ids`).
 /// - The id holds the title, but shows the text or the time of a merged id.
 /// - The id is live under another title, and its rename waits until the title is free.
+///
+/// `PeerMerge` resolves them, after a second id has been merged into a first:
+///
+/// - A peer deletes, archives or renames the first id: the second becomes a memory of its own, as it was stored. If a
+///   v0.6.3 node pushed it, it is archived (`sync_merged`) until a pull finds it.
+/// - A peer deletes or archives the second id: the memory stays if its text is newer than any seen under that id.
+///   Otherwise it is archived (`sync_merged`), and comes back if a peer still has it.
+/// - A local client removes the memory: both ids are removed in all stores, and a text of the second that was never
+///   shown is archived.
+///
+/// Renames that wait for each other are applied together. The new text of a waiting rename is shown meanwhile and the
+/// old one archived, unless it may be a copy of the other memory's text.
 extension Database {
     func claim(of id: String) throws(StoreError) -> Memory? {
         try claims("WHERE id = ?1", [.text(id)]).first

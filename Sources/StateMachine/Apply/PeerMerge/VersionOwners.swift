@@ -1,7 +1,9 @@
 // Remembers under which id each version of a text was written, to recognize its copies under other ids.
 //
 // ai-memory v0.6.3 merges rows by title. If it receives a title that it still has under another id, that id takes over
-// the text and its `updated_at`. This "copy" then looks like a newer version of the wrong memory.
+// the text and its `updated_at`. This "copy" then looks like a newer version of the wrong memory. A store that
+// knows the text's origin keeps its own row, gives it a later time and pushes it again. It remembers an origin for as
+// long as the change stream does.
 
 struct VersionOwner {
     var id: String
