@@ -14,6 +14,7 @@ final class NodeHealth: Sendable {
         var probed: [String: (isDown: Bool, lastNeeded: ContinuousClock.Instant)] = [:]
     }
 
+    /// An address that has failed is tried last for this long.
     private static let avoidance = Duration.seconds(15)
     private static let probePause = Duration.milliseconds(250)
     /// The timeout grows after a failure, so that a distant node can pass too.

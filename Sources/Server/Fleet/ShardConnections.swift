@@ -31,6 +31,7 @@ final class ShardConnections: Sendable {
     }
 
     static let requestsMax = 1_024
+    /// The idle connections to all other shards together. Further ones are closed.
     private static let idleMax = 512
     /// Far less than a node's idle timeout, so that a write is not sent on a connection that is about to be closed.
     private static let idleTimeMax = Duration.seconds(30)

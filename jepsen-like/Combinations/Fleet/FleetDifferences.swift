@@ -105,7 +105,7 @@ enum FleetDifferences {
             return nil
         // The audit log and the list of erasures do not move (fleet-routing.md).
         case ("erase", "at"), ("planUndo", "other_changes"), ("planUndo", "skipped_changes"): return nil
-        // A move changes the order of rows, and so which of several protected memories is named (fleet-routing.md).
+        // A move changes the order of rows, and so which of several protected memories is named.
         case ("forget", "error") where value?.stringValue?.hasPrefix("denied by governance") == true:
             return "denied by governance"
         // Hints cover the shards that were asked (fleet-routing.md).

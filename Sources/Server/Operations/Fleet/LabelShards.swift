@@ -15,7 +15,8 @@ struct FormerOwnersCall: ShardCall {
 
 extension MemoryOperations {
     /// Returns the shards that own or may have owned a part of a subtree. The result is nil outside a fleet, and at a
-    /// feature level at which only owners can erase labels.
+    /// feature level at which only owners can erase labels. If the root is down or no longer lists all moves, every
+    /// shard that has taken part in a move counts as a former owner.
     func labelShards(within prefix: String) async -> [String]? {
         guard let fleet = service.fleet(), service.featureLevel() >= FeatureLevel.mergeFixes else { return nil }
         let map = fleetView.newestMap(of: fleet)
