@@ -6,7 +6,16 @@ import Synchronization
 /// instead, where they delay nothing else and can still be refused without effect.
 ///
 /// The share is what the cluster completes in a second, by the time that the latest write took from admission to apply.
-/// That time includes links, syncs, the writes of other nodes, and apply on the slowest working voter.
+/// That time includes links, syncs, the writes of other nodes, and apply on the slowest working voter. An empty
+/// queue starts at the smallest share, which then grows to at most twice the bytes in progress (`WriteTurn`).
+///
+/// A write waits after authentication and before its body is parsed. An MCP message is parsed first, to find its tool.
+/// In a fleet, a write is parsed first to find its shard, and waits only there. A request of several commands waits
+/// before the first.
+///
+/// While a voter is more than half an election timeout behind, a write keeps its room until that voter has applied it
+/// too. One write always fits on each node. The leader spaces those out for up to 3 s, so a small request usually waits
+/// behind at most two.
 public final class WriteQueue: Sendable {
     private struct Waiter {
         var ticket: UInt64

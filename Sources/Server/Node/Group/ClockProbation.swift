@@ -4,6 +4,15 @@ import Raft
 /// `clock-probation`.
 ///
 /// A node that starts on demand often runs for less than one probation, so the wait has to continue across restarts.
+/// The time between two runs counts, unless the clock went back, or ahead by more than a week.
+///
+/// A node on probation answers no clock comparison. Unless a majority of others settles the time, it collects nothing,
+/// and its time depends on the cause:
+/// - After a start more than a week later, it uses its own clock. Storing the title of an expired memory archives that
+///   memory, as always.
+/// - After a start behind the agreed time, it uses the agreed time.
+/// - After a jump, it uses the time from before the jump, but counts a TTL from the later of the two clocks. A memory
+///   that has expired only by the later clock still reserves its title.
 struct ClockProbation: Equatable, Sendable {
     static let nanoseconds: Int64 = 600 * 1_000_000_000
     /// A longer apparent downtime could equally be caused by a wrong clock.
