@@ -16,8 +16,9 @@ extension StoreReader {
         /// The likeness is about 0.13 among notes, 0.3 among functions and 0.6 in a conversation. The rule was chosen
         /// on notes, conversations and half of CoSQA's development queries. A fixed 0.7 costs some conversations 3 to 6
         /// points of R@1. Vectors alone, and reciprocal-rank fusion, miss a quarter or more of exact identifiers.
+        /// A bound of 0.75 gains another point on CoSQA, but loses 1 to 3 % of the identifiers within a sentence.
         static func semantic(atLikeness likeness: Double) -> Double {
-            min(0.75, max(semantic, 1.125 - 1.25 * likeness))
+            min(0.7, max(semantic, 1.125 - 1.25 * likeness))
         }
         /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
         /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
