@@ -256,6 +256,18 @@ import Version
         }
     }
 
+    @Test func `remember marks a slow endpoint, so that later writers do not wait`() async throws {
+        try await StandInEndpoint.run { standIn, url in
+            standIn.change { $0.hangs = true }
+            let embedder = Self.embedder(url, queryTime: .milliseconds(1_500))
+            let embedding = EmbeddingService(embedder)
+            let operations = MemoryOperations(service: try LocalService(), embedding: embedding)
+            _ = try await operations.remember("boat", in: "n", source: "api", Caller(permissions: .all))
+            #expect(!embedder.servesQueries)
+            try await embedding.stop()
+        }
+    }
+
     @Test func `the key goes only to the first named endpoint, and is never quoted`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-key-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }

@@ -99,6 +99,15 @@ private final class RecordingEmbedder: TextEmbedding {
         }
     }
 
+    @Test func `a refused text does not reach the model`() async throws {
+        try await withOperations { operations, _ in
+            await #expect(throws: OperationError.self) {
+                try await operations.remember("We deploy on Tuesdays", in: "n", source: "api", ttlSeconds: -1, caller)
+            }
+            #expect(embedder.texts.withLock { $0.isEmpty })
+        }
+    }
+
     @Test func `a title that its writer chose is embedded, and a derived one is not`() async throws {
         try await withOperations { operations, service in
             let text = String(repeating: "We deploy on Tuesdays. ", count: 5) + "Always."

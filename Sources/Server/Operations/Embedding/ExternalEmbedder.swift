@@ -134,6 +134,12 @@ public final class ExternalEmbedder: Sendable {
         }
     }
 
+    /// Marks the endpoint as slow if a writer has waited as long as a query may, so that the next ones do not wait.
+    func noteFailure(toEmbed text: String, after wait: Duration) {
+        guard servesQueries, wait >= options.queryTime, text.utf8.count <= model.inputBytesMax else { return }
+        record(slow, in: \.queryOutages)
+    }
+
     /// Embeds stored texts.
     /// - Parameter deadline: Nil for the backlog.
     /// - Returns: Nil if the endpoint fails. Otherwise a vector for each text, or nil for a text that it refuses.

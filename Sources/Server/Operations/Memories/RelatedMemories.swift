@@ -19,11 +19,14 @@ extension MemoryOperations {
     func embedBeforeWriting(_ input: CreateInput, _ caller: Caller) async -> EmbeddedPassages? {
         guard let embedding else { return nil }
         let texts = Passages(title: input.title, content: input.content).textsWithoutFirstTitle
+        let start = ContinuousClock.now
         let found = await withTimeLimit(of: caller) { deadline in
             await embedding.embedOnDemand(texts, until: deadline)
         }
         let vectors = texts.compactMap { found?[$0] }
-        return vectors.count == texts.count ? (embedding.model.tag, vectors) : nil
+        if vectors.count == texts.count { return (embedding.model.tag, vectors) }
+        embedding.external?.noteFailure(toEmbed: input.content, after: .now - start)
+        return nil
     }
 
     /// Returns the current memories of a project that are nearest to a text which was just stored as `id`.

@@ -45,13 +45,14 @@ extension MemoryOperations {
         let isRespelled = input.content != Self.withoutBlankEnds(text)
         input.deriveTitle()
         (input.namespace, input.source, input.tier) = (namespace, source, .long)
-        let findsRelated = findsRelated && caller.permissions.contains(.read)
-        let embedded = findsRelated ? await embedBeforeWriting(input, caller) : nil
-        let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))
-        try check(input.validationError(at: now))
+        let agentID = try self.agentID(of: caller)
+        try check(input.validationError(at: self.now()))
         if let named = metadata[MetadataKey.author], named != .string(agentID) {
             throw .invalid("metadata.agent_id is reserved for the writer; send agent_id, or use another member")
         }
+        let findsRelated = findsRelated && caller.permissions.contains(.read)
+        let embedded = findsRelated ? await embedBeforeWriting(input, caller) : nil
+        let now = try await synchronizedNow()
         let store = input.command(
             id: freshID(), at: now, timeToLive: TimeToLive(), agentID: agentID, scope: nil, caller)
         var commandOptions = CommandOptions()
