@@ -7,10 +7,11 @@ import sys
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timezone
+from pathlib import Path
 from typing import Any
 
 import pytest
-from nodes import Proxy
+from nodes import Node, Proxy, free_ports
 from pydantic_ai import Agent, BinaryContent
 from pydantic_ai.conversation import Conversation
 from pydantic_ai.conversation_store import ConversationConflict, ConversationRecord, InMemoryConversationStore
@@ -20,6 +21,7 @@ from pydantic_ai.models.function import FunctionModel
 from pydantic_ai_harness import memory
 from pydantic_ai_harness.memory import MemoryConflictError, MemoryOperation, MemoryOperationConflictError
 
+import mnemedb
 from mnemedb import Client
 from mnemedb.pydantic_ai import ConversationStore, MemoryStore
 
@@ -218,6 +220,29 @@ def test_an_agent_continues_a_conversation_and_finds_its_note(client: Client, na
     assert (len(conversation.messages), conversation.usage.tool_calls) == (8, 2)
     assert conversation.messages[0].parts[0].content[1].data == picture.data
     assert "Ada loves pizza" in conversation.messages[6].parts[0].content["matches"][0]["snippet"]
+
+
+def test_the_guides_two_ways_erase_a_persons_conversations(tmp_path: Path) -> None:
+    def stored_texts() -> list[bytes]:
+        files = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
+        return [text for text in (b"zanzibar", b"quokka") if text in files]
+
+    node = Node(tmp_path / "node", *free_ports(1))
+    try:
+        with mnemedb.connect(node.url) as client:
+            shared = ConversationStore(client)
+            own = ConversationStore(client, root=("pydantic_ai", "conversations", "ann"))
+            for store, text in (shared, "zanzibar"), (own, "quokka"):
+                asyncio.run(store.save(Conversation(conversation_id="c", messages=[request(text)]), scope="ann"))
+            client.remember("tea", namespace="users/ann")
+            assert stored_texts() == [b"zanzibar", b"quokka"]
+
+            asyncio.run(shared.delete("c"))
+            erasure = client.erase_namespace("users/ann", wait_secs=60)
+            assert stored_texts() == [b"quokka"]
+            assert erasure.to_dict()["similar_spaces"] == [["pydantic_ai", "conversations", "ann"]]
+    finally:
+        node.kill()
 
 
 def test_conversations_do_not_need_the_harness() -> None:
