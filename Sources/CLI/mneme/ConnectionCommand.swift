@@ -165,14 +165,11 @@ enum ActiveConnection {
         guard let wanted = saved.resolving(named) else { return }
         var variables = try saved.connection(named: wanted)?.variables ?? [:]
         // The key and the certificates in the environment belong to the endpoints in it.
-        for variable in [
+        let unwanted = [
             SavedConnection.endpointsVariable, ClientTrust.variable, ClientOptions.keyVariable,
             ClientOptions.keyFileVariable,
-        ]
-        where hasEndpoints || environment[variable] == "" {
-            unsetenv(variable)
-        }
-        if getenv(ClientOptions.keyFileVariable) != nil {
+        ].filter { hasEndpoints || environment[$0] == "" }
+        if environment[ClientOptions.keyFileVariable] != nil, !unwanted.contains(ClientOptions.keyFileVariable) {
             // Entries of earlier releases mask the shell's endpoints and key, but not its key file.
             if environment[SavedConnection.endpointsVariable] == "", environment[ClientOptions.keyVariable] == "",
                 environment[SavedConnections.variable] == wanted
@@ -183,6 +180,8 @@ enum ActiveConnection {
             }
             variables[ClientOptions.keyVariable] = nil
         }
+        // Nothing changes before the last check, because a command line that fails is parsed again and must fail again.
+        for variable in unwanted { unsetenv(variable) }
         for (variable, value) in variables { setenv(variable, value, 0) }
         setenv(SavedConnections.variable, wanted, 1)
         chosen.withLock { $0 = wanted }
