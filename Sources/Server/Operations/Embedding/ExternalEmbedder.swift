@@ -140,8 +140,7 @@ public final class ExternalEmbedder: Sendable {
         record(slow, in: \.queryOutages)
     }
 
-    /// Embeds stored texts.
-    /// - Parameter deadline: Nil for the backlog.
+    /// Embeds stored texts. The backlog passes no deadline.
     /// - Returns: Nil if the endpoint fails. Otherwise a vector for each text, or nil for a text that it refuses.
     func documents(_ texts: [String], until deadline: ContinuousClock.Instant?) async -> [[Float]?]? {
         guard deadline == nil ? servesBacklog : servesQueries else { return nil }
