@@ -37,6 +37,8 @@ import Testing
 
     @Test(arguments: [
         (0.4, true, "sea", 1 - 0.7), (3, true, "sea", 0.5), (0.4, false, "sea", 0.5), (0.4, true, "море", 0.5),
+        (0.4, true, "s3", 1 - 0.7), (0.4, true, "PAY-123", 0.5), (0.4, true, "src/sea.go", 0.5),
+        (0.4, true, "when was the sea", 0.5),
     ])
     func `words weigh less among unlike rows, if the model reads the query`(
         common: Float, isModelEnglish: Bool, word: String, weight: Double

@@ -88,6 +88,14 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var isModelEnglish: Bool?
     /// Whether much of `context` is outside the Latin script.
     public var isInOtherScript: Bool { NonEnglishQuery.isInOtherScript(context) }
+
+    /// Whether a built-in English model reads the query, and it has no identifier: a word with a slash or two digits.
+    var isEnglishProse: Bool {
+        guard isModelEnglish == true, !isInOtherScript else { return false }
+        return !context.utf8.split { $0 <= UInt8(ascii: " ") }.contains { word in
+            word.contains(UInt8(ascii: "/")) || word.count { $0 &- UInt8(ascii: "0") < 10 } >= 2
+        }
+    }
     /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
     public var mayUseSharedIndex = true
     /// The shards of a fleet whose latest writes the recall must see, although the shared index may lack them.

@@ -11,7 +11,8 @@ extension StoreReader {
         /// The weight of the cosine similarity. The lexical score gets the remainder.
         static let semantic = 0.5
         /// The semantic weight among rows of a given likeness. The more alike they are, as the turns of a conversation,
-        /// the less their vectors tell them apart. It was measured only for English with the built-in English models.
+        /// the less their vectors tell them apart. It applies only where the vector stands for the whole query: in
+        /// English with the built-in English models, and without an identifier or a time, which a model cannot compare.
         ///
         /// The likeness is about 0.13 among notes, 0.3 among functions and 0.6 in a conversation. The rule was chosen
         /// on notes, conversations and half of CoSQA's development queries. A fixed 0.7 costs some conversations 3 to 6
@@ -127,7 +128,7 @@ extension StoreReader {
         var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
         if query.vector != nil, query.ranking == .vector {
             blend.semanticWeight = 1
-        } else if query.vector != nil, let centroid, query.isModelEnglish == true, !query.isInOtherScript {
+        } else if query.vector != nil, let centroid, constraint == nil, query.isEnglishProse {
             blend.semanticWeight = Weights.semantic(atLikeness: centroid.likeness)
         }
         var scoring = DefaultScoring(query, view, filter, blend: blend, centroid: centroid)
