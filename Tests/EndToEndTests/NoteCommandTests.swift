@@ -112,6 +112,8 @@ struct NoteCommandTests {
             grep "CLAUDE.local.md ($(holder CLAUDE))" said
             [ "$(texts)" = 'alpha beta gamma secret CLAUDE.local secret private/diary' ]
             mneme mine . --include-ignored --json | jq -e '.created == 2 and .ignored == []'
+            fails 'stored by an earlier run: 1' mneme mine docs/inner
+            grep "own.md ($(holder inner/own))" said
             echo damaged > .git/HEAD
             fails 'cannot tell which files' mneme mine docs
             """#)

@@ -68,8 +68,14 @@ package struct MineSummary {
         ]
     }
 
-    var ignoredLine: String? {
-        ignored.isEmpty ? nil : "Files that Git ignores, not read: \(ignored.count) (--include-ignored reads them)"
+    var ignoredLines: [String] {
+        if ignored.isEmpty { return [] }
+        return ["Files that Git ignores, not read: \(ignored.count) (--include-ignored reads them)"]
+            + list("Of those, stored by an earlier run", ignoredButStored, "they stay until you run `mneme erase ID`")
+    }
+
+    private func list(_ heading: String, _ paths: [String], _ advice: String) -> [String] {
+        paths.isEmpty ? [] : ["\(heading): \(paths.count) (\(advice))"] + paths.map { "  " + $0 }
     }
 
     package func details(messagesMin: Int, isDryRun: Bool = false, saysNotes: Bool = false) -> [String] {
@@ -99,9 +105,6 @@ package struct MineSummary {
 
     /// Names the files whose notes need the user's attention.
     private func fileDetails(isDryRun: Bool) -> [String] {
-        func list(_ heading: String, _ paths: [String], _ advice: String) -> [String] {
-            paths.isEmpty ? [] : ["\(heading): \(paths.count) (\(advice))"] + paths.map { "  " + $0 }
-        }
         let advice = errors > 0 ? "nothing is pruned after an error" : "--prune archives them"
         let outcome = isDryRun ? "they would be archived" : "memories archived: \(pruned)"
         var lines = list("Notes whose files are gone or empty", gone, shouldPrune ? outcome : advice)
@@ -111,9 +114,7 @@ package struct MineSummary {
         lines += list(
             "Notes that \(isDryRun ? "would replace" : "replaced") a different text from another checkout",
             otherCheckouts, "the archive keeps that text; to keep both current, give each checkout its own -n")
-        lines += ignoredLine.map { [$0] } ?? []
-        return lines
-            + list("Of those, stored by an earlier run", ignoredButStored, "they stay until you run `mneme erase ID`")
+        return lines + ignoredLines
     }
 
     private func explanation(of reason: Omission, messagesMin: Int) -> String {

@@ -247,7 +247,7 @@ package final class Miner {
         return opened
     }
 
-    private func namespace(_ name: String) async throws -> MinedNamespace {
+    func namespace(_ name: String) async throws -> MinedNamespace {
         if let known = namespaces[name] { return known }
         let namespace = MinedNamespace(name, noteIDs)
         namespaces[name] = namespace

@@ -31,8 +31,8 @@ final class ExportReader {
 
     /// Reads the paths that the user gave. Nothing is read if one of them cannot be opened.
     func read(_ paths: [String]) async throws {
-        let inputs = withoutIgnored(
-            try paths.map { try ExportFile.all(at: $0, marksIgnored: !miner.options.includesIgnored) })
+        let listed = try paths.map { try ExportFile.all(at: $0, marksIgnored: !miner.options.includesIgnored) }
+        let inputs = withoutIgnored(listed)
         for files in inputs { rollouts.add(input: files) }
         for file in inputs.joined() where isNote(file) || file.hasExtension("zip") {
             miner.noteIDs.addInput(file.location)
@@ -46,6 +46,7 @@ final class ExportReader {
             if foundCount + miner.summary.errors == before, files.first?.isNamed != true { empty.append(path) }
         }
         try await endChannel()
+        try await miner.findStoredNotes(among: listed.joined().filter { $0.isIgnored && isNote($0) }.map(\.location))
         // A session can end before anything is said.
         if foundCount + miner.summary.errors == 0, !miner.options.isCapture { throw nothingFound(in: paths) }
         for path in empty { miner.fail(nothingFound(in: [path]).description) }
@@ -65,7 +66,7 @@ final class ExportReader {
         let expected =
             wanted?.expectation ?? "one of: " + MineFormat.allCases.map(\.expectation).joined(separator: "; ")
         let hint = unwanted.map { "; it looks like \($0.rawValue), so omit --format" } ?? ""
-        let ignored = miner.summary.ignoredLine.map { ". " + $0 } ?? ""
+        let ignored = miner.summary.ignored.isEmpty ? "" : ". " + miner.summary.ignoredLines.joined(separator: "\n")
         return ToolError(
             "found no conversation or note in \(paths.joined(separator: ", ")): expected \(expected)\(hint)\(ignored)")
     }
