@@ -237,10 +237,29 @@ def test_the_guides_two_ways_erase_a_persons_conversations(tmp_path: Path) -> No
             client.remember("tea", namespace="users/ann")
             assert stored_texts() == [b"zanzibar", b"quokka"]
 
+            asyncio.run(shared.save(Conversation(conversation_id="d", messages=[request("hi")]), scope="annie"))
+            warning = client.erase_namespace("users/ann").warning
+            assert warning.count("Pydantic AI conversations") == 1
+            assert "with the scope 'ann' in pydantic_ai/conversations. " in warning
+
             asyncio.run(shared.delete("c"))
             erasure = client.erase_namespace("users/ann", wait_secs=60)
+            assert "Pydantic AI conversations" not in erasure.warning
             assert stored_texts() == [b"quokka"]
             assert erasure.to_dict()["similar_spaces"] == [["pydantic_ai", "conversations", "ann"]]
+    finally:
+        node.kill()
+
+
+@pytest.mark.parametrize("scope", ["Zoë", 'a" 2b', "ann@example.com", "users/ann"])
+def test_an_erasure_names_a_scope_in_any_spelling(tmp_path: Path, scope: str) -> None:
+    node = Node(tmp_path / "node", *free_ports(1))
+    try:
+        with mnemedb.connect(node.url) as client:
+            store = ConversationStore(client, root=("chats",))
+            asyncio.run(store.save(Conversation(conversation_id="c", messages=[request("hi")]), scope=scope))
+            name = scope.lower().replace(" ", "%20").removeprefix("users/")
+            assert f"with the scope '{scope}' in chats. " in client.erase_namespace(f"users/{name}").warning
     finally:
         node.kill()
 

@@ -9,7 +9,7 @@ public struct ErasableIDs: Sendable {
     public var similarSpaces: [RecordSpace] = []
     /// In a fleet, the shards that may have records of the subtree, or their labels.
     public var labelShards: [String]?
-    /// Names the shards that `derived` does not cover, and counts the similar places that are not listed.
+    /// Names the shards that `derived` does not cover, and the similar places that the lists lack.
     public var warning: String?
 }
 
@@ -63,16 +63,26 @@ extension MemoryOperations {
             }
         }
         if !found.ids.isEmpty { (found.derived, found.warning) = try await derivedIDs(from: found.ids, caller) }
-        let (namespaces, spaces) = try await read("similar names", caller) { reader throws(StoreError) in
-            (try reader.namespaces(resembling: namespace), try reader.spaces(resembling: namespace))
+        let (namespaces, spaces, scopes) = try await read("similar names", caller) { reader throws(StoreError) in
+            try (
+                reader.namespaces(resembling: namespace), reader.spaces(resembling: namespace),
+                reader.conversationScopes(resembling: namespace)
+            )
         }.value
         found.similarNamespaces = Array(namespaces.prefix(Self.similarMax))
         found.similarSpaces = Array(spaces.prefix(Self.similarMax))
-        if max(namespaces.count, spaces.count) > Self.similarMax {
-            let warning =
-                "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed."
-            found.warning = [found.warning, warning].compactMap(\.self).joined(separator: " ")
+        var warnings = [found.warning].compactMap(\.self)
+        // Erasing a shared root would erase everybody's conversations, so only the adapter can remove these.
+        for (root, scope) in scopes where !spaces.contains(where: { root.labels.starts(with: $0.labels) }) {
+            warnings.append(
+                "not erased: the Pydantic AI conversations with the scope '\(scope)' in \(root.namespace). If that is "
+                    + "the same person, delete each of them with ConversationStore.delete, and then erase again.")
         }
+        if max(namespaces.count, spaces.count) > Self.similarMax {
+            warnings.append(
+                "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed.")
+        }
+        found.warning = warnings.isEmpty ? nil : warnings.joined(separator: " ")
         return named.with(found)
     }
 

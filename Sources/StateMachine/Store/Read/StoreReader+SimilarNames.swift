@@ -1,4 +1,5 @@
 import Foundation
+import JSON
 
 /// The places outside a subtree that may hold data of the same person.
 ///
@@ -34,7 +35,7 @@ extension StoreReader {
         guard database.has(.records) else { return [] }
         let wanted = Self.folded(root)
         let own = NamespaceSet(subtree: root)
-        let person = Self.folded(root.unicodeScalars.split(separator: "/").last.map(String.init) ?? root)
+        let person = Self.person(of: root)
         var found: [RecordSpace] = []
         try database.scan("SELECT path FROM record_spaces ORDER BY path", []) { row in
             let space = RecordSpace(path: row.blob(0))
@@ -48,6 +49,48 @@ extension StoreReader {
             return true
         }
         return found
+    }
+
+    /// Returns the scopes of Pydantic AI's conversations that spell the root or its last part, with the adapter's root.
+    /// All scopes share their spaces, so the scope is only in the keys of one space, which begin with it as JSON.
+    public func conversationScopes(resembling root: String) throws(StoreError) -> [(root: RecordSpace, scope: String)] {
+        guard database.has(.records) else { return [] }
+        let (wanted, person) = (Self.folded(root), Self.person(of: root))
+        let own = NamespaceSet(subtree: root)
+        let suffix = [0] + RecordSpace(["scopes"]).path
+        var found: [(root: RecordSpace, scope: String)] = []
+        var previous: [[UInt8]] = []
+        try database.scan(
+            """
+            SELECT s.path, r.key FROM record_spaces s CROSS JOIN records r ON r.space = s.id
+            WHERE substr(s.path, -?2) = ?1 ORDER BY 1, 2
+            """, [.blob(suffix), .count(suffix.count)]
+        ) { row in
+            let (path, quoted) = (row.blob(0), Self.quotedStart(of: row.blob(1)))
+            guard [path, quoted] != previous else { return true }
+            previous = [path, quoted]
+            let space = RecordSpace(RecordSpace(path: path).labels.dropLast())
+            guard own?.contains(space.namespace) == false, let scope = Self.text(ofJSON: quoted) else { return true }
+            if [wanted, person].contains(Self.folded(scope)) { found.append((space, scope)) }
+            return true
+        }
+        return found
+    }
+
+    /// Returns a key up to its second quotation mark that is not escaped.
+    private static func quotedStart(of key: [UInt8]) -> [UInt8] {
+        var end = 1
+        while end < key.count, key[end] != UInt8(ascii: "\"") { end += key[end] == UInt8(ascii: "\\") ? 2 : 1 }
+        return Array(key.prefix(end + 1))
+    }
+
+    private static func text(ofJSON bytes: [UInt8]) -> String? {
+        // Another program may have a space of the same name.
+        do { return try JSONValue.parse(bytes).stringValue } catch { return nil }
+    }
+
+    private static func person(of root: String) -> String {
+        folded(root.unicodeScalars.split(separator: "/").last.map(String.init) ?? root)
     }
 
     /// Returns the shortest beginning of a name whose last parts spell `wanted`.
