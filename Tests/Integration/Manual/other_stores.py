@@ -255,7 +255,7 @@ class Files(Recipes):
         self.assertEqual(self.texts(), ["Café", "Last", "Tea, green", "Two\nlines"])
 
     def test_csv_with_one_column(self):
-        Path("memories.csv").write_text('Content\nTea, green\n"Milk; cold"\n')
+        Path("memories.csv").write_text('```csv\nContent\nTea, green\n"Milk; cold"\n```\n')
         self.follow("CSV")
         self.assertEqual(self.texts(), ["Milk; cold", "Tea, green"])
 
