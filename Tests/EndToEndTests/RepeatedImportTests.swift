@@ -23,6 +23,50 @@ struct RepeatedImportTests {
             """#)
     }
 
+    @Test func `rows without an id are known by their titles, and doubted after an erasure`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            printf '{"content":"%s","namespace":"%s"}\n' quokka ann wombat bob numbat bob koala bob > rows.jsonl
+            echo '{"content":"dingo","namespace":"bob","id":"own"}' >> rows.jsonl
+            mneme import rows.jsonl
+            id() { mneme export | jq -r ".memories[] | select(.content == \"$1\") | .id"; }
+            mneme erase --namespace ann --yes
+            mneme forget $(id wombat)
+            mneme delete $(id numbat)
+            mneme delete own
+            says 'created 0, replaced 0, unchanged 1, skipped 4' mneme import rows.jsonl --skip-removed
+            grep '0 errors' said
+            grep 'line 1: .*it has no id, and memories were erased in ann' said
+            lacks uokka ~/n1
+            head -4 rows.jsonl | says 'memories were erased in ann, and rows without an id may have' mneme import -
+            grep "brought back 'wombat' in bob .*forgotten" said
+            grep "brought back 'numbat' in bob .*deleted" said
+            lacks 'koala\|erased in bob' said
+            head -4 rows.jsonl | mneme import - 2>&1 | lacks warning
+            """#)
+    }
+
+    @Test(arguments: ["mneme erase --namespace users/ann --yes", "mneme records erase users/ann drink --yes"])
+    func `erased records are left out on request, or cause a warning`(erase: String) async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            mneme records put users/ann drink '"quokka"'
+            mneme records put users/bob drink '"tea"'
+            mneme records put shop hours '"nine"'
+            mneme export > all.json
+            mneme records delete shop hours
+            mneme erase --namespace users/eve --yes
+            mneme import all.json 2>&1 | lacks warning
+            mneme records delete shop hours
+            \#(erase)
+            says 'records: created 1, replaced 0, unchanged 1, skipped 1' mneme import all.json --skip-removed
+            grep 'records were erased in users.* were left out' said
+            lacks quokka ~/n1
+            says 'records were erased in users.* may be back' mneme import all.json
+            mneme import all.json 2>&1 | lacks warning
+            """#)
+    }
+
     @Test func `a purged memory counts as removed`() async throws {
         try await HookMemoryTests().shell(
             """
@@ -43,6 +87,15 @@ struct RepeatedImportTests {
             says 'replaced 0, unchanged 1' mneme import all.json
             jq '.memories[0] += {id: "other", namespace: "other"}' all.json |
               says "'Rota ' (other) begins or ends" mneme import -
+            """#)
+    }
+
+    @Test func `errors that differ only in a number are printed once`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            printf '{"content":"tea","date":"0%s/07/2024"}\n' 1 2 3 > rows.jsonl
+            fails 'the same as for line 1, in 2 more: 2 to 3' mneme import rows.jsonl
+            [ $(grep -c 'is ambiguous' said) = 1 ]
             """#)
     }
 

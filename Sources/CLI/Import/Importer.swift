@@ -67,7 +67,7 @@ public struct Importer: Sendable {
     private let client: MemoryClient
     /// The conflict policy: `newer`, `replace` or `skip`. If nil, the node's default applies.
     private let onConflict: String?
-    /// Whether to leave out the memories that were deleted, erased or archived in the cluster.
+    /// Whether to leave out what was deleted, erased or archived in the cluster.
     public var skipsRemoved = false
 
     /// Creates an importer for the cluster at `endpoints`.
@@ -238,18 +238,23 @@ extension Importer.Report {
 
     package mutating func add(note: String) { if notes.count < Importer.linesMax { notes.append(note) } }
 
+    /// Each batch repeats the warnings about a place.
+    package mutating func add(warning: String) {
+        if warnings.count < Importer.linesMax, !warnings.contains(warning) { warnings.append(warning) }
+    }
+
     /// Adds the counts and messages of one response.
     fileprivate mutating func add(_ result: JSONValue) {
         memories += result["imported"]?.integerValue ?? 0
         links += result["links"]?.integerValue ?? 0
         for error in result.texts("errors") { add(error: error) }
+        for warning in result.texts("warnings") { add(warning: warning) }
         for row in result["brought_back"]?.arrayValue ?? [] {
             func text(_ key: String) -> String { row[key]?.stringValue ?? "" }
             broughtBack.append(text("id"))
-            guard warnings.count < Importer.linesMax else { continue }
             let removal = row["was"] == "archived" ? "forgotten or archived" : "deleted or erased"
-            warnings.append(
-                "brought back '\(text("title"))' in \(text("namespace")) (\(text("id"))), which was \(removal) here")
+            let name = "'\(text("title"))' in \(text("namespace")) (\(text("id")))"
+            add(warning: "brought back \(name), which was \(removal) here")
         }
         if let counted = result["records"] { records = Self.sum(records, counted) }
         guard result["created"] != nil else { return }

@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import Import
 import JSON
+import Operations
 import Posix
 
 /// Imports JSON Lines one batch at a time, and prints each new problem with its line as soon as it is known.
@@ -46,7 +47,10 @@ package struct LineImporter {
             var row = line.row
             if row["namespace"] == nil, namespace == nil { namespace = try await defaultNamespace() }
             row["namespace"] = row["namespace"] ?? .optional(namespace)
-            row["id"] = row["id"] ?? .string(UUID().uuidString.lowercased())
+            if row["id"] == nil {
+                row["id"] = .string(UUID().uuidString.lowercased())
+                row["has_generated_id"] = true
+            }
             batch.append((.object(row), lines.recordLine, line.isNamed))
             batchBytes += value.string("content").utf8.count
             guard batch.count == Importer.rowsMax || batchBytes > Self.batchBytesMax else { continue }
@@ -92,7 +96,7 @@ package struct LineImporter {
         counts.add(result.counts ?? Importer.Counts())
         sentCount += batch.count
         report.broughtBack += result.broughtBack
-        report.warnings += result.warnings.prefix(max(0, Importer.rowsMax - report.warnings.count))
+        for warning in result.warnings { report.add(warning: warning) }
         // The node names a row by its id: at the start of an error, and in parentheses in a note.
         let rows = Dictionary(batch.map { ($0.row.string("id")[...], $0) }) { $1 }
         for error in result.errors {
@@ -103,7 +107,7 @@ package struct LineImporter {
             let row = note.split { "()".contains($0) }.compactMap { rows[$0] }.last
             let message = row.map { "line \($0.line): \(note)" } ?? note
             // A derived title shows that the store has had the row's text.
-            if row?.isNamed == true, onConflict == nil {
+            if row?.isNamed == true, onConflict == nil, !note.hasPrefix(ImportBatch.skippedOnRequest) {
                 fail(message + ", with the same title or id. To keep both, change or remove the row's own")
             } else {
                 progress.note(message)

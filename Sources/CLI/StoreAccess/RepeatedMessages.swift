@@ -12,8 +12,9 @@ struct RepeatedMessages {
 
     private var repeats: [String: Repeats] = [:]
 
-    /// Returns whether the message is new.
-    mutating func add(_ message: String, line: Int) -> Bool {
+    /// Returns whether the message is new. Its digits do not count, since they quote a value such as a date.
+    mutating func add(_ text: String, line: Int) -> Bool {
+        let message = text.filter { !$0.isNumber }
         guard var known = repeats.removeValue(forKey: message) else {
             if repeats.count < Self.messagesMax { repeats[message] = Repeats(firstLine: line) }
             return true

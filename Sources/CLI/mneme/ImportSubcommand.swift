@@ -36,7 +36,7 @@ struct ImportSubcommand: AsyncParsableCommand {
             "Which memory wins a conflict: newer (default), replace (the file's) or "
                 + "skip (the existing one; default for JSON Lines)."))
     var onConflict: String?
-    @Flag(help: "Leave out the memories that were deleted, erased or forgotten in this store.")
+    @Flag(help: "Leave out what was deleted, erased or forgotten in this store.")
     var skipRemoved = false
     @Option(name: .customLong("agent-id"), help: "Agent to act as in namespaces that have a policy.")
     var agentID: String?

@@ -87,7 +87,11 @@ enum TransferRoutes {
         var batch = ImportBatch(allowsAnySource: true)
         for row in try rows(fields, "memories", max: ImportBatch.memoriesMax) {
             // A malformed row is reported without affecting the others.
-            do { batch.add(try MemoryFields.memory(row, isImported: true)) } catch {
+            do {
+                let memory = try MemoryFields.memory(row, isImported: true)
+                batch.add(memory)
+                if row.value("has_generated_id") == true { batch.generatedIDs.insert(memory.id) }
+            } catch {
                 batch.errors.append(error.shapeReason)
             }
         }
@@ -179,16 +183,19 @@ enum TransferRoutes {
         return try RecordFields(["records": list], at: "").objects("records").map { try $0.exportedRecord() }
     }
 
-    /// Imports all records of the request or none. Returns their counts, or nil if the request has no records.
+    /// Imports the records of the request in one command. Returns nil if the request has no records.
     private static func importRecords(
-        _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, _ call: RouteCall
-    ) async throws -> JSONValue? {
+        _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, skipsRemoved: Bool, _ call: RouteCall
+    ) async throws -> (counts: JSONValue, warnings: [String])? {
         if records.isEmpty { return nil }
-        let report = try await call.operations.importRecords(records, rule: rule, call.caller(fields))
-        return [
+        let caller = try call.caller(fields)
+        let (kept, warnings) = try await call.operations.reviewed(records, skipsRemoved: skipsRemoved, caller)
+        let report = kept.isEmpty ? MergeReport() : try await call.operations.importRecords(kept, rule: rule, caller)
+        let counts: JSONValue = [
             "created": .count(report.created), "replaced": .count(report.replaced),
-            "skipped": .count(report.skipped), "unchanged": .count(report.unchanged),
+            "skipped": .count(report.skipped + records.count - kept.count), "unchanged": .count(report.unchanged),
         ]
+        return (counts, warnings)
     }
 
     private static func runImport(
@@ -207,13 +214,15 @@ enum TransferRoutes {
         batch = try await call.operations.withoutForeignRows(batch, rule: rule, call.caller(fields))
         let skipsRemoved = try call.query.bool("skip_removed") ?? false
         batch = try await call.operations.reviewed(batch, skipsRemoved: skipsRemoved, call.caller(fields))
-        let records = try await importRecords(listed, of: fields, rule: rule, call)
+        let records = try await importRecords(listed, of: fields, rule: rule, skipsRemoved: skipsRemoved, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
         var body = JSONObject([
             ("errors", .strings(done.errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
         ])
-        body["records"] = records
+        body["records"] = records?.counts
+        let warnings = batch.warnings + (records?.warnings ?? [])
+        if !warnings.isEmpty { body["warnings"] = .strings(warnings) }
         if skipsRemoved || !done.broughtBack.isEmpty { body["brought_back"] = .array(done.broughtBack.map(document)) }
         body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))
         if let report = done.details {
@@ -287,7 +296,7 @@ private enum Shapes {
 
     static let conflict: Shape = [
         "on_conflict?": Shape.choice(ConflictRule.allCases.map(\.name)).named("ConflictRule"),
-        "skip_removed?": .flag.described("Leave out the memories that were deleted, erased or archived here."),
+        "skip_removed?": .flag.described("Leave out what was deleted, erased or archived here."),
     ]
 
     static let imported = Shape.object([
@@ -299,5 +308,6 @@ private enum Shapes {
         "brought_back?": Shape.list([
             "id": .text, "namespace": .text, "title": .text, "was": .choice(["archived", "deleted"]),
         ]).described("The memories that had been removed here. With skip_removed, it is present and empty."),
+        "warnings?": .texts.described("The places where erased records, or erased rows without an id, may be back."),
     ]).named("ImportReport")
 }

@@ -27,6 +27,10 @@ public struct ImportBatch: Sendable {
 
     /// One message per rejected row. Interfaces append their own decoding errors.
     public var errors: [String] = []
+    /// One message for each place where the batch may bring back erased data, which has no id to compare.
+    public var warnings: [String] = []
+    /// The ids that the client made up for rows without one.
+    public var generatedIDs = Set<String>()
     /// The memories that were left out because another shard has them, and the notes on rows of a fleet.
     var skipped = 0
     var notes: [String] = []

@@ -10,10 +10,17 @@ public struct RemovedMemory: Sendable {
 private struct KnownIDs: Sendable {
     var deleted = Set<String>()
     var archived = Set<String>()
+    /// The rows with a generated id in a namespace where memories were erased. Nothing tells whether they are those.
+    var possiblyErased = Set<String>()
     /// The live titles of the rows whose own title has spaces at an end.
     var titles: [String: String] = [:]
 
     func isRemoved(_ id: String) -> Bool { deleted.contains(id) || archived.contains(id) }
+}
+
+extension ImportBatch {
+    /// The start of the note on a row that was left out on request. The row's id follows.
+    public static let skippedOnRequest = "skipped ("
 }
 
 extension MemoryOperations {
@@ -38,13 +45,20 @@ extension MemoryOperations {
         let live = given.rows.memories.map(\.memory).filter { known.isRemoved($0.id) }
         let archived = given.rows.archived.filter { $0.memoryIDs.contains(where: known.deleted.contains) }
         let removed = live + archived.map(\.memory).filter { !known.archived.contains($0.id) }
+        let doubtful = given.rows.memories.map(\.memory).filter { known.possiblyErased.contains($0.id) }
         guard skipsRemoved else {
             batch.removed = removed.map { RemovedMemory(memory: $0, wasArchived: known.archived.contains($0.id)) }
+            batch.warnings += Set(doubtful.map(\.namespace)).sorted().map {
+                "memories were erased in \($0), and rows without an id may have brought them back. If so, erase them again"
+            }
             return batch
         }
-        batch.skipped += live.count
-        batch.notes += removed.map { "skipped (\($0.id)): it was removed here" }
-        batch.rows.memories.removeAll { known.isRemoved($0.memory.id) }
+        batch.skipped += live.count + doubtful.count
+        batch.notes += removed.map { "\(ImportBatch.skippedOnRequest)\($0.id)): it was removed here" }
+        batch.notes += doubtful.map {
+            "\(ImportBatch.skippedOnRequest)\($0.id)): it has no id, and memories were erased in \($0.namespace)"
+        }
+        batch.rows.memories.removeAll { known.isRemoved($0.memory.id) || known.possiblyErased.contains($0.memory.id) }
         batch.rows.archived.removeAll { $0.memoryIDs.contains(where: known.deleted.contains) }
         batch.rows.links.removeAll { $0.key.ends.contains(where: known.isRemoved) }
         batch.signedLinks.removeAll { $0.link.key.ends.contains(where: known.isRemoved) }
@@ -77,6 +91,11 @@ extension MemoryOperations {
         let ids = withReferences ? batch.ids : memories.map(\.id) + batch.rows.archived.flatMap(\.memoryIDs)
         if ids.isEmpty { return KnownIDs() }
         let untrimmed = Set(memories.filter(\.hasUntrimmedTitle).map(\.id))
+        // Unlike an id, a title can be guessed, so it is compared only where the caller could store it.
+        let unnamed = memories.filter {
+            batch.generatedIDs.contains($0.id) && caller.permit?.denialReason(for: .write, in: $0.namespace) == nil
+        }
+        let now = now().text
         _ = try await barrier(.linearizable, caller)
         return try await read("import review", .fleet) { (reader) throws(StoreError) in
             var known = KnownIDs()
@@ -89,8 +108,31 @@ extension MemoryOperations {
                 if isDeleted { known.deleted.insert(id) }
                 if isArchived { known.archived.insert(id) }
             }
+            try known.compareTitles(of: unnamed, reader, now: now)
             return known
         }.value
+    }
+}
+
+extension KnownIDs {
+    /// Treats a row with a generated id as the removed memory that had its title.
+    fileprivate mutating func compareTitles(of rows: [Memory], _ reader: StoreReader, now: String) throws(StoreError) {
+        let removals = try reader.removals(in: Set(rows.map(\.namespace)))
+        for row in rows {
+            let name = Removals.Name(namespace: row.namespace, title: row.title)
+            let list: WritableKeyPath<KnownIDs, Set<String>>
+            if removals.archived.contains(name) {
+                list = \.archived
+            } else if removals.deleted.contains(name) {
+                list = \.deleted
+            } else if removals.erasedNamespaces.contains(row.namespace) {
+                list = \.possiblyErased
+            } else {
+                continue
+            }
+            guard try reader.memory(overwrittenBy: row.title, in: row.namespace, now: now) == nil else { continue }
+            self[keyPath: list].insert(row.id)
+        }
     }
 }
 

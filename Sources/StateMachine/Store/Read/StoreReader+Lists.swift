@@ -184,7 +184,7 @@ extension StoreReader {
     }
 
     /// A store overwrites neither a message nor an expired memory.
-    private func memory(overwrittenBy title: String, in namespace: String, now: String) throws(StoreError) -> Memory? {
+    public func memory(overwrittenBy title: String, in namespace: String, now: String) throws(StoreError) -> Memory? {
         guard !MessageRow.isInbox(namespace) else { return nil }
         for spelling in ComposedText.variants(of: title) {
             let held = try database.row(
