@@ -69,6 +69,8 @@ public struct Importer: Sendable {
     private let onConflict: String?
     /// Whether to leave out what was deleted, erased or archived in the cluster.
     public var skipsRemoved = false
+    /// The start of the node's note on a row that `skipsRemoved` left out.
+    package static let skippedOnRequest = "skipped ("
 
     /// Creates an importer for the cluster at `endpoints`.
     /// - Parameters:

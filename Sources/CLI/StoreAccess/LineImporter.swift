@@ -3,7 +3,6 @@ import ClusterTools
 import Foundation
 import Import
 import JSON
-import Operations
 import Posix
 
 /// Imports JSON Lines one batch at a time, and prints each new problem with its line as soon as it is known.
@@ -107,7 +106,7 @@ package struct LineImporter {
             let row = note.split { "()".contains($0) }.compactMap { rows[$0] }.last
             let message = row.map { "line \($0.line): \(note)" } ?? note
             // A derived title shows that the store has had the row's text.
-            if row?.isNamed == true, onConflict == nil, !note.hasPrefix(ImportBatch.skippedOnRequest) {
+            if row?.isNamed == true, onConflict == nil, !note.hasPrefix(Importer.skippedOnRequest) {
                 fail(message + ", with the same title or id. To keep both, change or remove the row's own")
             } else {
                 progress.note(message)

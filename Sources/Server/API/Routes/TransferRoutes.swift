@@ -188,14 +188,13 @@ enum TransferRoutes {
         _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, skipsRemoved: Bool, _ call: RouteCall
     ) async throws -> (counts: JSONValue, warnings: [String])? {
         if records.isEmpty { return nil }
-        let caller = try call.caller(fields)
-        let (kept, warnings) = try await call.operations.reviewed(records, skipsRemoved: skipsRemoved, caller)
-        let report = kept.isEmpty ? MergeReport() : try await call.operations.importRecords(kept, rule: rule, caller)
+        let report = try await call.operations.importRecords(
+            records, rule: rule, skipsRemoved: skipsRemoved, call.caller(fields))
         let counts: JSONValue = [
-            "created": .count(report.created), "replaced": .count(report.replaced),
-            "skipped": .count(report.skipped + records.count - kept.count), "unchanged": .count(report.unchanged),
+            "created": .count(report.counts.created), "replaced": .count(report.counts.replaced),
+            "skipped": .count(report.counts.skipped), "unchanged": .count(report.counts.unchanged),
         ]
-        return (counts, warnings)
+        return (counts, report.warnings)
     }
 
     private static func runImport(

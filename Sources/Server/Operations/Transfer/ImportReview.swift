@@ -19,8 +19,8 @@ private struct KnownIDs: Sendable {
 }
 
 extension ImportBatch {
-    /// The start of the note on a row that was left out on request. The row's id follows.
-    public static let skippedOnRequest = "skipped ("
+    /// The start of the note on a row that was left out on request. The row's id follows. `mneme import` relies on it.
+    fileprivate static let skippedOnRequest = "skipped ("
 }
 
 extension MemoryOperations {

@@ -55,7 +55,7 @@ extension StoreReader {
     /// All scopes share their spaces, so the scope is only in the keys of one space, which begin with it as JSON.
     public func conversationScopes(resembling root: String) throws(StoreError) -> [(root: RecordSpace, scope: String)] {
         guard database.has(.records) else { return [] }
-        let (wanted, person) = (Self.folded(root), Self.person(of: root))
+        let spellings = [Self.folded(root), Self.person(of: root)]
         let own = NamespaceSet(subtree: root)
         let suffix = [0] + RecordSpace(["scopes"]).path
         var found: [(root: RecordSpace, scope: String)] = []
@@ -66,12 +66,13 @@ extension StoreReader {
             WHERE substr(s.path, -?2) = ?1 ORDER BY 1, 2
             """, [.blob(suffix), .count(suffix.count)]
         ) { row in
-            let (path, quoted) = (row.blob(0), Self.quotedStart(of: row.blob(1)))
+            let path = row.blob(0)
+            let quoted = Self.quotedStart(of: row.blob(1))
             guard [path, quoted] != previous else { return true }
             previous = [path, quoted]
             let space = RecordSpace(RecordSpace(path: path).labels.dropLast())
             guard own?.contains(space.namespace) == false, let scope = Self.text(ofJSON: quoted) else { return true }
-            if [wanted, person].contains(Self.folded(scope)) { found.append((space, scope)) }
+            if spellings.contains(Self.folded(scope)) { found.append((space, scope)) }
             return true
         }
         return found
