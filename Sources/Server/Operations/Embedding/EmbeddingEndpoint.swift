@@ -141,8 +141,10 @@ final class EmbeddingEndpoint: Sendable {
         let connection =
             kept?.connection
             ?? KeptConnection(to: server, security: nil, responseBytesMax: Self.responseBytesMax, on: loop)
+        // Rounded up, because a caller decides from the time that has passed whether the endpoint is slow.
+        let timeoutMilliseconds = Int64((time / .milliseconds(1)).rounded(.up))
         do throws(ExchangeError) {
-            let response = try await connection.exchange(request, timeoutMilliseconds: Int64(time / .milliseconds(1)))
+            let response = try await connection.exchange(request, timeoutMilliseconds: timeoutMilliseconds)
             let isKept = state.withLock { state in
                 if !state.isClosed { state.idle[pool, default: []].append((connection, now)) }
                 return !state.isClosed
