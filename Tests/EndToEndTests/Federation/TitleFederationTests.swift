@@ -41,8 +41,11 @@ import Testing
             try peer.setPeers([])
             let old = try await peer.remember("plan", "old")
             try await client.push("memories", [try #require(peer.memory(old)).json])
+            // The row is relayed to the peer, where it would return if it arrived after the deletion.
+            try await client.waitUntilPeersHaveAll()
             _ = try await peer.call("DELETE", "/api/v1/memories/\(old)")
             let new = try await peer.remember("plan", "new")
+            try #require(new != old)
             try await client.push("memories", [try #require(peer.memory(new)).json])
             try await client.push("deletions", [.string(old)])
             try await eventually("a pull confirms the new id") { try await client.texts() == [new: "new"] }
