@@ -80,6 +80,15 @@ struct BootstrapTests {
         }
     }
 
+    @Test func `a restart without an id needs no node 1 among its peers`() throws {
+        let configuration = try ServeConfiguration(flags: flags(["2=h:2", "3=h:3"]), bootstrap: makeRecord())
+        #expect(configuration.nodeID == 2)
+        let problem = #expect(throws: ServeConfiguration.Problem.self) {
+            try ServeConfiguration(flags: flags(["3=h:3", "4=h:4"]), bootstrap: makeRecord())
+        }
+        #expect(problem?.description == "--peer must also list this node: add --peer 2=HOST:PORT")
+    }
+
     @Test func `a single-node cluster has a Raft address only if it is given a Raft port`() throws {
         let alone = try ServeConfiguration(flags: flags(), bootstrap: nil)
         #expect(alone.listen == nil)

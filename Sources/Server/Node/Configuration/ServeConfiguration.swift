@@ -158,7 +158,7 @@ public struct ServeConfiguration: Sendable {
     private static func resolveBootstrap(
         _ flags: ServeFlags, _ found: BootstrapRecord?
     ) throws(Problem) -> BootstrapRecord {
-        let members = try flags.members()
+        let members = try flags.members(storedID: found?.nodeID)
         if let found {
             try check(flags, found)
             var result = found

@@ -81,7 +81,8 @@ public struct ServeFlags: Sendable {
     }
 
     /// The initial members from `--peer`, sorted by ID, or nil if the flag was not given.
-    func members() throws(Problem) -> [BootstrapRecord.Member]? {
+    /// - Parameter storedID: The id in the data directory, which a restart need not repeat.
+    func members(storedID: UInt64? = nil) throws(Problem) -> [BootstrapRecord.Member]? {
         guard !peers.isEmpty else { return nil }
         var members: [BootstrapRecord.Member] = []
         for peer in peers { members.append(try Self.member(peer)) }
@@ -89,8 +90,9 @@ public struct ServeFlags: Sendable {
         for (left, right) in zip(members, members.dropFirst()) where left.id == right.id {
             throw Problem("--peer lists node \(left.id) twice")
         }
-        let own = nodeID ?? 1
-        guard members.contains(where: { $0.id == own }) else {
+        let own = nodeID ?? storedID ?? 1
+        // A node that joined later may restart with the list of the initial members.
+        guard members.contains(where: { $0.id == own || $0.id == nodeID ?? 1 }) else {
             throw Problem("--peer must also list this node: add --peer \(own)=HOST:PORT")
         }
         guard members.count <= ServeFlags.initialMembersMax else {
