@@ -92,7 +92,7 @@ async def read(user: User) -> None:
         answer = await call(shop, "recall", query=question)
         assert texts(answer) == ["Since June, everything ships on Thursdays"], answer
         answer = await call(shop, "recall", query="what food must I avoid")
-        assert texts(answer) == ["(global) (weak match) I am allergic to peanuts"], answer
+        assert texts(answer) == ["(global) I am allergic to peanuts"], answer
         assert await call(shop, "recall", query="write a poem about autumn", min_score="0.33") == NOTHING
 
         answer = await call(engine, "recall", query=question)
