@@ -818,9 +818,11 @@ class Facts(OwnNode):
     def test_the_node_ignores_no_field_of_the_page(self):
         for query, path in [("", "memories?namespace"), ("q=a&mode=search", "search"), ("q=a", "recall")]:
             page = self.open(self.node.url, "cluster")
-            with page.expect_response(lambda response: f"/api/v1/{path}" in response.url) as answer:
+            with page.expect_request(lambda request: f"/api/v1/{path}" in request.url) as sent:
                 page.goto(f"{self.node.url}/console/#/memories?namespace=a&tier=long&agent=a&tag=a&{query}")
-            self.assertEqual([answer.value.status, answer.value.json().get("warning")], [200, None])
+            # The browser does not always keep the body of a response, so the request is sent again.
+            answer = page.request.fetch(sent.value)
+            self.assertEqual([answer.status, answer.json().get("warning")], [200, None])
 
 
 class CorrectingAndForgetting(OwnNode):
