@@ -69,7 +69,7 @@ final class FleetStore: StoreUnderTest {
     /// - Returns: false if an exemption applies.
     private func compare(_ reply: Reply, to request: Request) async throws -> Bool {
         guard let reference, !FleetDifferences.describesNode(request) else { return false }
-        let answer = try Answer(reply)
+        var answer = try Answer(reply)
         if Tally.use(FleetDifferences.isRefusal(answer, of: request), "isRefusal") {
             if try await involvesOneShard(request, on: reference) {
                 throw Violation("fleet: \(request.name) is refused within one shard", reply.text)
@@ -77,6 +77,9 @@ final class FleetStore: StoreUnderTest {
             return false
         }
         let expected = try await Answer(reference.send(comparison.withReferenceVersions(request)))
+        if try Tally.use(missesForeignPurge(answer, expected), "missesForeignPurge") {
+            answer.document = answer.document.adding("brought_back", expected.document["brought_back"])
+        }
         if try Tally.use(reusesForeignID(request) && answer.status == 200, "reusesForeignID")
             || Tally.use(FleetDifferences.changesContents(answer, of: request, from: expected), "changesContents")
         {
@@ -107,6 +110,17 @@ final class FleetStore: StoreUnderTest {
         return try shards.nodes.filter { $0.local.fleet()?.owns(row.string("namespace")) == false }.contains { node in
             try node.local.store.read { reader throws(StoreError) in
                 try !reader.matches(of: search, idempotencyKey: nil, caller: nil).present.isEmpty
+            }
+        }
+    }
+
+    /// Only the audit log shows a purge, and it stays on the source of a move (import-export.md).
+    private func missesForeignPurge(_ answer: Answer, _ expected: Answer) throws -> Bool {
+        let rows = expected.document.list("brought_back")
+        guard answer.document["brought_back"] == nil, !rows.isEmpty else { return false }
+        return try rows.allSatisfy { row in
+            try shards.nodes.filter { $0.local.fleet()?.owns(row.string("namespace")) == false }.contains { node in
+                try node.local.store.read { reader throws(StoreError) in try reader.isPurged(row.string("id")) }
             }
         }
     }
