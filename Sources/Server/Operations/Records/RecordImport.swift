@@ -1,7 +1,7 @@
 /// The result of an import of records.
 public struct RecordImportReport: Sendable {
     public var counts: MergeReport
-    /// One message for each place where records were erased that the import may have had.
+    /// One message for each place where an imported record may have been erased earlier.
     public var warnings: [String]
 
     fileprivate init(erasedRoots: Set<String>, skipsRemoved: Bool) {
