@@ -163,18 +163,25 @@ STEPS = [
         Load.EXCLUSIVE, RELEASES, HISTORY),
     Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, RELEASES, HISTORY),
 
+    # Checks every MCP tool, with the official Python client.
     recipe("mcp-clients", "Tests/Integration/MCPSession/official", packages=VENV),
+    # Checks that the README's TypeScript example runs from the tarball under Node, Bun and Deno.
     Step(
         "javascript", "MNEME_EXECUTABLE=.build/release/mneme scripts/test-typescript runtimes", requires=CONTAINERS,
         reads=Reads.MANUAL),
     Step("agent-clients", "Tests/Integration/AgentClients/run", Load.EXCLUSIVE, RELEASES, AGENT_CLIENTS),
+    # Checks that the commands and programs of the README and the tutorial give the results shown there.
     Step(
         "first-steps", "scripts/python-environment && unshare --net --pid --fork --mount-proc "
         "python3 -B Tests/Integration/Manual/first_steps.py", Load.EXCLUSIVE, requires=NAMESPACES, reads=Reads.MANUAL),
+    # Checks signing in to three nodes with Glewlwyd and the official Python MCP client.
     recipe("try-sign-in", "Tests/Integration/SignIn/run", requires=DEBIAN),
+    # Checks the CrewAI adapter with CrewAI, in a virtual environment of 700 MB. It takes the arguments of pytest.
     recipe(
         "test-crewai", 'scripts/test-crewai "$@"', target="debug", packages=VENV,
         variables=f"MNEME_EXECUTABLE={MNEME}"),
+    # Checks that a chat with 30 photos survives a killed leader, and that the threads of a released client continue. It
+    # needs 12 GB of disk.
     Step(
         "python-threads", "scripts/python-environment && MNEME_EXECUTABLE=.build/release/mneme "
         ".build/python/bin/pytest --quiet clients/python/tests/long_threads.py", Load.EXCLUSIVE, requires=HISTORY),
@@ -183,22 +190,31 @@ STEPS = [
             f"clients-{release}", f"MNEME_EXECUTABLE=.build/release/mneme scripts/test-release {release}",
             requires=HISTORY, reads=Reads.MANUAL)
         for release in RELEASE_COMMITS),
+    # Checks that `docs/openapi.json` is valid, and that a client generated from it works.
     recipe("try-openapi", f"scripts/try-openapi {MNEME}", packages=VENV, reads=Reads.MANUAL),
+    # Checks every query of the dashboard, and that the alerts fire when two nodes die, with Prometheus.
     recipe(
         "try-monitoring", f"python3 Tests/Integration/ExternalTools/monitoring.py {MNEME}",
         packages="python3 prometheus", reads=Reads.MANUAL),
+    # Checks that every write is applied once while three nodes restart behind HAProxy.
     recipe(
         "try-rolling", f"python3 Tests/Integration/ExternalTools/rolling.py {MNEME}", packages="python3 haproxy",
         reads=Reads.MANUAL),
+    # Checks the chart, and the recipes for Helm and Docker Compose. Example arguments: `chart`.
     recipe(
         "try-recovery", f'Tests/Integration/Recovery/run {MNEME} "$@"', packages=VENV, requires=MICROMAMBA,
         reads=Reads.MANUAL),
+    # Checks the recipe for off-site backups, with rclone and SeaweedFS: retention, failed uploads, a lost disk and a
+    # restore.
     recipe(
         "try-offsite", f"python3 -B Tests/Integration/Recovery/offsite.py {MNEME}", packages="python3",
         requires=MICROMAMBA, reads=Reads.MANUAL),
+    # Checks the packages in clean systems, as root. Example arguments: `deb`.
     recipe(
         "try-packages", 'packaging/try/run dist "$@"', target="packages", packages=TRYING_PACKAGES,
         requires=CONTAINERS, reads=Reads.MANUAL),
+    # Checks the shared index's recipe with PostgreSQL and pgvector. At full length, it kills each part 20 times.
+    # Example arguments: `--rounds 7`.
     recipe(
         "try-index", f'XDG_CACHE_HOME="$PWD/.build/test-models" {MNEME} model fetch',
         f"{WITH_PGVECTOR} python3 -B Tests/Integration/SharedIndex/vectors.py",
@@ -215,28 +231,35 @@ STEPS = [
         "script-tests", "MNEME_BUILD=.build/release scripts/test --tier release --skip-build", Load.EXCLUSIVE,
         reads=Reads.MANUAL),
     campaign("console", load=Load.EXCLUSIVE),
-    # These two write to dist/, as try-packages does.
+    # Checks the README's Python example, with each wheel and with the last commit installed by git.
+    # This step and the next write to dist/, as try-packages does.
     recipe(
         "try-wheel", "packaging/try/wheel dist", target="wheel", packages="git", load=Load.EXCLUSIVE,
         reads=Reads.MANUAL | Reads.COMMIT),
+    # Checks the search and the layout of the manual's site, in Chromium.
     recipe(
         "try-site", "Tests/Integration/Console/run ../Manual/browse_site.py", target="site", packages="chromium",
         load=Load.EXCLUSIVE, builds=(), reads=Reads.MANUAL),
+    # Checks agents with tokens in two regions that are 150 ms apart, 100,000 at full length. Example arguments:
+    # `--agents 1000`.
     recipe(
         "try-regions", "scripts/python-environment",
         '"$PWD/.build/python/bin/python" Tests/Integration/Fleet/regions.py "$@"', arguments="--agents 1000",
         load=Load.EXCLUSIVE),
+    # Checks a change of three nodes to a model in llama.cpp and back, under writes and a killed leader.
     recipe(
         "try-external-model", f'Tests/Integration/ExternalModel/run {MNEME} "$@"', packages=VENV,
         load=Load.EXCLUSIVE, requires=MICROMAMBA),
     campaign("eval-index", load=Load.EXCLUSIVE, requires=PGVECTOR, reads=Reads.MANUAL),
 
+    # Checks the GitHub workflows, with actionlint from conda-forge.
     recipe(
         "lint-workflows",
         '{ [ -x .build/actionlint/bin/actionlint ] || micromamba create --quiet --yes '
         '--prefix "$PWD/.build/actionlint" --override-channels --channel conda-forge actionlint; }',
         ".build/actionlint/bin/actionlint .github/workflows/*.yml", target="", packages="shellcheck",
         load=Load.BACKGROUND, builds=(), requires=MICROMAMBA),
+    # Checks that the NEON and portable C kernels agree, cross-compiled for arm64 under qemu-user.
     recipe(
         "test-neon", "Tests/Integration/Kernels/run", target="", packages=ARM64_PACKAGES, load=Load.BACKGROUND,
         builds=()),
@@ -250,6 +273,7 @@ STEPS = [
     campaign("explore", load=Load.BACKGROUND),
     Step("mutants", make("mutants MUTANT_ARGUMENTS='--trials 1'"), Load.BACKGROUND, MUTANTS),
     campaign("mutants-fleet", load=Load.BACKGROUND, builds=MUTANTS),
+    # Checks another package that uses `MnemeClient`, with and without TLS.
     recipe("try-client", f"scripts/try-client {MNEME}", load=Load.BACKGROUND, reads=Reads.COMMIT),
 
     # CI runs these tests on an optimised build. Here they run with the assertions of a debug build.

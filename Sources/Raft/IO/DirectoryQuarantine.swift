@@ -9,6 +9,8 @@ public enum DirectoryQuarantine {
 
     /// Durably renames `path` to `path.damaged-N`, using the first free N. If the directory cannot be renamed or
     /// contains symbolic links or mount points, its contents move to `path/damaged-N` instead.
+    /// The files of such a link or mount point move to `damaged-N` on their own volume, and `path/damaged-N` links to
+    /// them.
     ///
     /// - Parameters:
     ///   - path: the data directory of a stopped node.

@@ -2,6 +2,9 @@
 // applied the log. Followers report in their heartbeat replies, and the leader sums that up in its heartbeats.
 //
 // It decides only what is reported and when large writes enter the log. Safety must never depend on it.
+//
+// A leader below protocol version 9 names no unconnected pairs. A follower below it sends no pings and no reports, so a
+// link to it counts as working while its connections are open.
 
 /// A caller that waits for the working voters to apply an entry.
 struct VoterWaiter: Sendable {

@@ -3,6 +3,10 @@
 /// Messages leave in the order in which they were added, unless more than one fragment's worth is waiting. Then the
 /// short messages that keep a leader in office and serve reads overtake the others. Raft tolerates any order.
 ///
+/// The kernel takes only 128 KiB of unsent data (`TCP_NOTSENT_LOWAT`), so the backlog stays here. To avoid sending a
+/// large entry twice, the leader waits one more election timeout for each 32 KiB in flight, and a probe carries at most
+/// 64 KiB.
+///
 /// The core's thread is not held up either: checksums and TLS work on one write at a time, and compression and the log
 /// run on other threads. What remains is one copy of the entry for each message that is sent or received.
 public struct SendQueue {

@@ -15,5 +15,6 @@ package enum ApplyLimits {
     /// The subscription limit below feature level 8, where a single agent can use all of it.
     static let legacySubscriptionsMax: Int64 = 1_000
     /// The maximum number of webhook deliveries waiting in the `deliveries` table, which only feature level 2 fills.
+    /// Further events count as failed.
     static let deliveriesMax: Int64 = 10_000
 }

@@ -89,5 +89,6 @@ package struct ApplyStatements {
     }
 
     /// Matches an id exactly. The first comparison uses the case-insensitive index, and the second checks the case.
+    /// That index also serves case-insensitive prefixes, so ids need only one.
     package static let exactID = "id COLLATE NOCASE = ?1 AND id = ?1"
 }

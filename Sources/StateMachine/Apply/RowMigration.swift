@@ -4,6 +4,8 @@
 // Writes maintain that index for the rows already migrated. When no row is left, the new index replaces the old one, in
 // the same entry on every node; until then queries use the old index. The old index's pages are then deleted in
 // batches, because no command may take long, however large the store is.
+//
+// Garbage collection is suspended meanwhile, because times that are not yet normalized do not sort correctly.
 
 /// The new word index while it is being built.
 package struct NextTextIndex {

@@ -13,6 +13,7 @@ enum ChangeLimits {
     /// Old rows are removed in batches of this size, so that most entries remove nothing.
     static let removalBatchSize = 256
     static let tombstonesMax: Int64 = 500_000
+    /// The limits on sync clocks and on peers. Beyond them, the oldest are dropped.
     static let clocksMax: Int64 = 1_000
     static let peersMax = 100
     static let deadLettersPerPeerMax: Int64 = 10_000

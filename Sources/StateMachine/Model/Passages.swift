@@ -2,6 +2,9 @@
 ///
 /// The split depends only on the content and is not stored: a vector identifies its passage by index. Changing these
 /// constants would associate stored vectors with the wrong passages.
+///
+/// The split is by bytes, so that it is the same for all models. The cost is that a model reads only part of a passage
+/// with very short tokens, such as hexadecimal digits.
 public struct Passages: Sendable {
     /// Content up to this length is one passage.
     package static let shortBytesMax = 900

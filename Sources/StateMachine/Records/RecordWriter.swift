@@ -3,6 +3,7 @@
 /// Until `finish`, it changes only the tables that decide which records exist and which vectors fit, and no state
 /// outside SQLite except the digest. A command can therefore still be refused after some of its steps, by rolling back
 /// to a savepoint. Values, texts and the change stream are written by `finish`.
+/// Rows that were rolled back stay in the rolling digest, equally on every node.
 package struct RecordWriter {
     private enum Effect {
         case added(StoredRecord, replacing: StoredRecord?)

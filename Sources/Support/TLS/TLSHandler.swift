@@ -7,6 +7,18 @@ import NIOCore
 ///
 /// No plaintext may reach the socket, and none is delivered before the peer is verified. A closed socket does not count
 /// as a clean TLS shutdown, because the data may have been truncated.
+///
+/// OpenSSL has these pitfalls, each with a test in `Tests/TLSTests`:
+///
+/// - All connections of a thread share one error queue. It is cleared before every call, and read right after it.
+/// - Decrypted bytes stay buffered while the loop waits for the socket, so reads go on until OpenSSL needs more input.
+/// - An alert is lost if the socket closes with unread bytes, so the socket stays open for up to `closingTimeout`.
+/// - A closed socket can be mistaken for the end of a response. Without the peer's `close_notify` it is an error, which
+///   HTTP ignores after a complete message.
+/// - An IP address can be compared with names, or an empty name with nothing. `PeerName` checks addresses and names
+///   separately, and rejects an invalid host.
+/// - A resumed session skips client verification, so servers never resume one. Connections are kept open instead.
+/// - OpenSSL prompts on the terminal for a key's passphrase, unless that is disabled.
 public final class TLSHandler: ChannelDuplexHandler {
     public typealias InboundIn = ByteBuffer
     public typealias InboundOut = ByteBuffer

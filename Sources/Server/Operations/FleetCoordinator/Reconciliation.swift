@@ -1,4 +1,14 @@
 // How a restored root and the other shards come to agree, however late a shard returns.
+//
+// The root takes these steps with each awaited shard:
+//
+// 1. It merges the shard's settings into its own (`SettingsMerge.swift`). Until then the shard gets none.
+// 2. It has the shard catch up, which then refuses the former root.
+// 3. It aborts an undecided move of which the shard is the source, because it would not learn of a later release.
+// 4. It takes the shard's map if that is newer, and then awaits the other shards again.
+//
+// If an operator replaces an awaited shard, two different maps can have one version. An awaited shard's map then wins,
+// under the next version. Any other cluster with such a map is not taken in.
 
 extension FleetCoordinator {
     /// Reconciles this root with the awaited shards that answer. It does nothing unless the root was restored.

@@ -6,6 +6,7 @@ import Synchronization
 /// Every node measures on its monotonic clock, from the moment at which it saw the renewal. That is after the client
 /// sent it, so the measured age is never too high. Followers measure too, so an election loses no time, and the leader
 /// records ages periodically, so a restart loses little.
+/// A lease thus ends even if every node restarts more often than its time to live.
 public final class LeaseTimer: Sendable {
     private typealias Instant = ContinuousClock.Instant
 

@@ -140,6 +140,8 @@ extension MemoryOperations {
 
     /// Ends the leases that this node knows to have expired, so that the next command finds them ended even if the
     /// leader has not reported them yet.
+    /// Call it before proposing a guarded write or a lease command. Otherwise a late write could overtake the report
+    /// after an election.
     func endExpiredLeases() async throws(OperationError) {
         do throws(ServiceError) { try await options.leaseTimer.report(to: service) } catch {
             // The caller's own write has not been proposed, so its outcome is not in doubt.

@@ -2,6 +2,9 @@
 //
 // An item is a group of rows that is replaced as a whole, such as a memory with its vectors and outgoing links, one of
 // its earlier versions, or a record.
+//
+// Passes compare the digests that the items had at the source, which the target keeps in `staged_items`. Digests of the
+// target's own rows might never agree, because it assigns row numbers and trims history itself.
 
 /// The kinds of item, in the order of a pass. Raw values are stored.
 package enum ItemKind: UInt8, CaseIterable {

@@ -2,6 +2,9 @@
 //
 // Silence decides nothing, because a silent party may have released or activated the subtree. The root ends a move only
 // when one party proves how far it has come, or when both have been replaced.
+//
+// If the source is replaced while the target is silent, the root lists the source as vacant, and takes the new cluster
+// in when the move has ended. A target whose source is silent or has forgotten the move asks the root.
 
 extension LocalMove {
     var lostCopyWarning: String {
