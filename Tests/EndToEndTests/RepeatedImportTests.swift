@@ -79,6 +79,48 @@ struct RepeatedImportTests {
             """)
     }
 
+    @Test func `a purged row without an id is doubted`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            echo '{"content":"quokka"}' > rows.jsonl
+            mneme import rows.jsonl
+            mneme forget $(holder quokka)
+            mneme archive purge
+            says 'created 0, .*skipped 1' mneme import rows.jsonl --skip-removed
+            says 'may have brought them back' mneme import rows.jsonl
+            """#)
+    }
+
+    @Test func `an erased value does not replace the next one of its key`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            mneme records put users/ann drink '"quokka"'
+            mneme export > all.json
+            mneme records erase users/ann drink --yes
+            mneme records put users/ann drink '"tea"'
+            for rule in newer replace; do
+              says 'were left out' mneme import all.json --skip-removed --on-conflict $rule
+            done
+            lacks quokka ~/n1
+            mneme import all.json 2>&1 | lacks warning
+            says 'may be back' mneme import all.json --on-conflict replace
+            """#)
+    }
+
+    @Test func `an erased text does not replace the next one of its title`() async throws {
+        try await HookMemoryTests().shell(
+            #"""
+            echo '{"title":"Drink","content":"quokka"}' > rows.jsonl
+            mneme import rows.jsonl
+            mneme erase $(holder quokka)
+            mneme store -T Drink -c tea
+            for rule in skip replace; do
+              says 'replaced 0, .*skipped 1' mneme import rows.jsonl --skip-removed --on-conflict $rule
+            done
+            lacks quokka ~/n1
+            """#)
+    }
+
     @Test func `spaces around a title change no memory, and are named in a new one`() async throws {
         try await HookMemoryTests().shell(
             #"""

@@ -239,7 +239,9 @@ extension Generator {
     private func export(linking other: String?) -> JSONValue {
         let (empty, now): (JSONValue, JSONValue) = (["memories": []], time(inSeconds: 0))
         let rowID = oneIn(4) ? "\(90_000_001 + run.steps.count)-0000-4000-8000-000000000000" : id
-        let row = memory().adding("id", .string(rowID)).adding("created_at", now).adding("updated_at", now)
+        // Half of the rows predate the run, as do those of an export from before a removal.
+        let created = run.steps.count.isMultiple(of: 2) ? now : time(inSeconds: -365 * 86_400)
+        let row = memory().adding("id", .string(rowID)).adding("created_at", created).adding("updated_at", now)
             .adding("expires_at", oneIn(2) ? time(inSeconds: pick([-5, 300, 300])) : nil)
         switch random.next(below: 7) {
         case 0: return empty.adding("archived", [row.adding("archived_at", now).adding("archive_reason", "archive")])

@@ -50,6 +50,7 @@ package struct LineImporter {
                 row["id"] = .string(UUID().uuidString.lowercased())
                 row["has_generated_id"] = true
             }
+            if row["created_at"] == .string(now) { row["has_generated_date"] = true }
             batch.append((.object(row), lines.recordLine, line.isNamed))
             batchBytes += value.string("content").utf8.count
             guard batch.count == Importer.rowsMax || batchBytes > Self.batchBytesMax else { continue }

@@ -20,6 +20,17 @@ struct Answer {
         document = text.hasPrefix("{") ? try JSONValue.parse(text) : .string(text)
         if result["isError"] == true { document = ["error": document] }
     }
+
+    /// - Returns: whether the answer had the warning.
+    @discardableResult
+    mutating func removeWarning(_ warning: String) -> Bool {
+        let warnings = document.list("warnings")
+        guard var object = document.objectValue, warnings.contains(.string(warning)) else { return false }
+        let others = warnings.filter { $0 != .string(warning) }
+        object["warnings"] = others.isEmpty ? nil : .array(others)
+        document = .object(object)
+        return true
+    }
 }
 
 /// Compares the answers of a fleet with those of one store.

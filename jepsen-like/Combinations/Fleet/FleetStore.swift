@@ -76,8 +76,11 @@ final class FleetStore: StoreUnderTest {
             }
             return false
         }
-        let expected = try await Answer(reference.send(comparison.withReferenceVersions(request)))
-        if try Tally.use(missesForeignPurge(answer, expected), "missesForeignPurge") {
+        var expected = try await Answer(reference.send(comparison.withReferenceVersions(request)))
+        // A shard's audit log has other gaps than that of one store.
+        expected.removeWarning(UnverifiableRows.warning)
+        let isWarned = answer.removeWarning(UnverifiableRows.warning)
+        if try Tally.use((isWarned || isNewRow(request)) && isPurgedOnFormerShard(answer, expected), "foreignPurge") {
             answer.document = answer.document.adding("brought_back", expected.document["brought_back"])
         }
         if try Tally.use(reusesForeignID(request) && answer.status == 200, "reusesForeignID")
@@ -114,8 +117,9 @@ final class FleetStore: StoreUnderTest {
         }
     }
 
-    /// Only the audit log shows a purge, and it stays on the source of a move (import-export.md).
-    private func missesForeignPurge(_ answer: Answer, _ expected: Answer) throws -> Bool {
+    /// The audit log stays on the source of a move, so the target can warn of a purged memory, but not name it
+    /// (import-export.md).
+    private func isPurgedOnFormerShard(_ answer: Answer, _ expected: Answer) throws -> Bool {
         let rows = expected.document.list("brought_back")
         guard answer.document["brought_back"] == nil, !rows.isEmpty else { return false }
         return try rows.allSatisfy { row in
@@ -123,6 +127,11 @@ final class FleetStore: StoreUnderTest {
                 try node.local.store.read { reader throws(StoreError) in try reader.isPurged(row.string("id")) }
             }
         }
+    }
+
+    /// A row that is created as it is imported has only the id of a purged memory, and none of its data.
+    private func isNewRow(_ request: Request) -> Bool {
+        ["memories", "archived"].flatMap(request.arguments.list).allSatisfy { $0["created_at"] == $0["updated_at"] }
     }
 
     /// After a move, an import may refuse an alias whose memory is gone (fleet-routing.md).

@@ -91,6 +91,7 @@ enum TransferRoutes {
                 let memory = try MemoryFields.memory(row, isImported: true)
                 batch.add(memory)
                 if row.value("has_generated_id") == true { batch.generatedIDs.insert(memory.id) }
+                if row.value("has_generated_date") == true { batch.undatedIDs.insert(memory.id) }
             } catch {
                 batch.errors.append(error.shapeReason)
             }
@@ -186,7 +187,7 @@ enum TransferRoutes {
     /// Imports the records of the request in one command. Returns nil if the request has no records.
     private static func importRecords(
         _ records: [StoredRecord], of fields: BodyFields, rule: ConflictRule, skipsRemoved: Bool, _ call: RouteCall
-    ) async throws -> (counts: JSONValue, warnings: [String])? {
+    ) async throws -> (counts: JSONValue, report: RecordImportReport)? {
         if records.isEmpty { return nil }
         let report = try await call.operations.importRecords(
             records, rule: rule, skipsRemoved: skipsRemoved, call.caller(fields))
@@ -194,7 +195,7 @@ enum TransferRoutes {
             "created": .count(report.counts.created), "replaced": .count(report.counts.replaced),
             "skipped": .count(report.counts.skipped), "unchanged": .count(report.counts.unchanged),
         ]
-        return (counts, report.warnings)
+        return (counts, report)
     }
 
     private static func runImport(
@@ -212,15 +213,16 @@ enum TransferRoutes {
         try await call.operations.requireOwner(of: batch, and: listed, call.caller(fields))
         batch = try await call.operations.withoutForeignRows(batch, rule: rule, call.caller(fields))
         let skipsRemoved = try call.query.bool("skip_removed") ?? false
-        batch = try await call.operations.reviewed(batch, skipsRemoved: skipsRemoved, call.caller(fields))
+        batch = try await call.operations.reviewed(batch, rule: rule, skipsRemoved: skipsRemoved, call.caller(fields))
         let records = try await importRecords(listed, of: fields, rule: rule, skipsRemoved: skipsRemoved, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
+        let errors = done.errors + (records?.report.errors ?? [])
         var body = JSONObject([
-            ("errors", .strings(done.errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
+            ("errors", .strings(errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
         ])
         body["records"] = records?.counts
-        let warnings = batch.warnings + (records?.warnings ?? [])
+        let warnings = batch.warnings + (records?.report.warnings ?? []).filter { !batch.warnings.contains($0) }
         if !warnings.isEmpty { body["warnings"] = .strings(warnings) }
         if skipsRemoved || !done.broughtBack.isEmpty { body["brought_back"] = .array(done.broughtBack.map(document)) }
         body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))

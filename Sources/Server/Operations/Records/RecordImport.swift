@@ -3,15 +3,42 @@ public struct RecordImportReport: Sendable {
     public var counts: MergeReport
     /// One message for each place where an imported record may have been erased earlier.
     public var warnings: [String]
+    /// One message for each place where records were left out although they may never have been erased.
+    public var errors: [String] = []
 
-    fileprivate init(erasedRoots: Set<String>, skipsRemoved: Bool) {
+    fileprivate init(_ review: RecordReview, skipsRemoved: Bool) {
         let consequence =
             skipsRemoved
             ? "so the older ones that the store lacks there were left out"
             : "and older ones may be back. If so, erase them again"
         counts = MergeReport()
-        warnings = erasedRoots.sorted().map { root in
+        warnings = review.erasedRoots.sorted().map { root in
             "records were erased in \(root.isEmpty ? "this store" : root + " or below it"), \(consequence)"
+        }
+        if skipsRemoved {
+            errors = review.unverifiableNamespaces.sorted().map { "older data in \($0): \(UnverifiableRows.error)" }
+        } else if !review.unverifiableNamespaces.isEmpty {
+            warnings.append(UnverifiableRows.warning)
+        }
+    }
+}
+
+/// Divides the records of an import by what the audit log shows about their erasure.
+private struct RecordReview: Sendable {
+    var erasedRoots = Set<String>()
+    var unverifiableNamespaces = Set<String>()
+    /// The records that cannot bring back erased data.
+    var others: [StoredRecord] = []
+
+    init(of records: [StoredRecord], rule: ConflictRule, _ reader: StoreReader, at now: Int64) throws(StoreError) {
+        let coverage = try AuditCoverage(reader)
+        for (record, root) in zip(records, try reader.erasedRoots(of: records)) {
+            guard root != nil || coverage.mayLackErasure(of: record), try reader.isNew(record, under: rule, at: now)
+            else {
+                others.append(record)
+                continue
+            }
+            if let root { erasedRoots.insert(root) } else { unverifiableNamespaces.insert(record.space.namespace) }
         }
     }
 }
@@ -28,11 +55,12 @@ extension MemoryOperations {
         let now = now().nanoseconds
         _ = try await barrier(.linearizable, caller)
         // A key that may only write must be warned too.
-        let roots = try await read("erased spaces", .fleet) { reader throws(StoreError) in
-            try reader.erasedRoots(of: records, at: now)
+        let review = try await read("erased spaces", .fleet) { reader throws(StoreError) in
+            // A record that loses its conflict still enters the log, so on request any differing one is left out.
+            try RecordReview(of: records, rule: skipsRemoved ? .replace : rule, reader, at: now)
         }.value
-        var report = RecordImportReport(erasedRoots: Set(roots.compactMap(\.self)), skipsRemoved: skipsRemoved)
-        let kept = skipsRemoved ? zip(records, roots).filter { $1 == nil }.map(\.0) : records
+        var report = RecordImportReport(review, skipsRemoved: skipsRemoved)
+        let kept = skipsRemoved ? review.others : records
         if kept.isEmpty {
             report.counts.skipped = records.count
             return report

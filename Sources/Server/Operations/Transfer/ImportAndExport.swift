@@ -31,6 +31,8 @@ public struct ImportBatch: Sendable {
     public var warnings: [String] = []
     /// The ids that the client made up for rows without one.
     public var generatedIDs = Set<String>()
+    /// The rows that had no date, and which the client has given the present time.
+    public var undatedIDs = Set<String>()
     /// The memories that were left out because another shard has them, and the notes on rows of a fleet.
     var skipped = 0
     var notes: [String] = []

@@ -8,14 +8,28 @@ public struct RemovedMemory: Sendable {
 
 /// What the store has under the ids of an import.
 private struct KnownIDs: Sendable {
+    let rule: ConflictRule
     var deleted = Set<String>()
     var archived = Set<String>()
     /// The rows with a generated id in a namespace where memories were erased. Nothing tells whether they are those.
     var possiblyErased = Set<String>()
+    /// The memories that the store lacks, and whose removal the audit log may no longer show.
+    var unverifiable = Set<String>()
     /// The live titles of the rows whose own title has spaces at an end.
     var titles: [String: String] = [:]
 
     func isRemoved(_ id: String) -> Bool { deleted.contains(id) || archived.contains(id) }
+}
+
+/// The messages about new rows that are older than the audit log, which alone shows some removals (`AuditCoverage`).
+package enum UnverifiableRows {
+    package static let warning =
+        "some new rows are older than the audit log here, so the import cannot tell whether they had been purged or "
+        + "erased. If they had, remove them again"
+    /// With `skip_removed`, the row is left out. That is an error, since it may never have been removed.
+    static let error =
+        "left out, because it may have been purged or erased before the audit log here begins. If it was not, import "
+        + "it without --skip-removed"
 }
 
 extension ImportBatch {
@@ -26,10 +40,13 @@ extension ImportBatch {
 extension MemoryOperations {
     /// Notes in the batch which memories it would bring back, or leaves those out with all that refers to them.
     public func reviewed(
-        _ given: ImportBatch, skipsRemoved: Bool, _ caller: Caller
+        _ given: ImportBatch, rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
     ) async throws(OperationError) -> ImportBatch {
         var batch = given
-        let known = try await knownIDs(of: given, withReferences: skipsRemoved, caller)
+        if skipsRemoved { try await requireLevel(FeatureLevel.history, for: "skip_removed", caller) }
+        // A row that loses its conflict still enters the log, so on request any differing one is left out.
+        let rule = skipsRemoved ? .replace : rule
+        var known = try await knownIDs(of: given, rule: rule, skipsRemoved: skipsRemoved, caller)
         for index in batch.rows.memories.indices where batch.rows.memories[index].memory.hasUntrimmedTitle {
             let memory = batch.rows.memories[index].memory
             let trimmed = WrittenText.trimmed(memory.title)
@@ -51,6 +68,7 @@ extension MemoryOperations {
             batch.warnings += Set(doubtful.map(\.namespace)).sorted().map {
                 "memories were erased in \($0), and rows without an id may have brought them back. If so, erase them again"
             }
+            if !known.unverifiable.isEmpty { batch.warnings.append(UnverifiableRows.warning) }
             return batch
         }
         batch.skipped += live.count + doubtful.count
@@ -58,6 +76,8 @@ extension MemoryOperations {
         batch.notes += doubtful.map {
             "\(ImportBatch.skippedOnRequest)\($0.id)): it has no id, and memories were erased in \($0.namespace)"
         }
+        batch.errors += known.unverifiable.sorted().map { "\($0): \(UnverifiableRows.error)" }
+        known.deleted.formUnion(known.unverifiable)
         batch.rows.memories.removeAll { known.isRemoved($0.memory.id) || known.possiblyErased.contains($0.memory.id) }
         batch.rows.archived.removeAll { $0.memoryIDs.contains(where: known.deleted.contains) }
         batch.rows.links.removeAll { $0.key.ends.contains(where: known.isRemoved) }
@@ -85,20 +105,21 @@ extension MemoryOperations {
 
     /// Reads without the caller's grants, since a key that may only write must be warned too. It learns no text.
     private func knownIDs(
-        of batch: ImportBatch, withReferences: Bool, _ caller: Caller
+        of batch: ImportBatch, rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
     ) async throws(OperationError) -> KnownIDs {
         let memories = batch.rows.memories.map(\.memory)
-        let ids = withReferences ? batch.ids : memories.map(\.id) + batch.rows.archived.flatMap(\.memoryIDs)
-        if ids.isEmpty { return KnownIDs() }
+        let ids = skipsRemoved ? batch.ids : memories.map(\.id) + batch.rows.archived.flatMap(\.memoryIDs)
+        if ids.isEmpty { return KnownIDs(rule: rule) }
         let untrimmed = Set(memories.filter(\.hasUntrimmedTitle).map(\.id))
         // Unlike an id, a title can be guessed, so it is compared only where the caller could store it.
-        let unnamed = memories.filter {
-            batch.generatedIDs.contains($0.id) && caller.permit?.denialReason(for: .write, in: $0.namespace) == nil
+        let writable = (memories + batch.rows.archived.map(\.memory)).filter {
+            caller.permit?.denialReason(for: .write, in: $0.namespace) == nil
         }
+        let unnamed = writable.filter { batch.generatedIDs.contains($0.id) }
         let now = now().text
         _ = try await barrier(.linearizable, caller)
         return try await read("import review", .fleet) { (reader) throws(StoreError) in
-            var known = KnownIDs()
+            var known = KnownIDs(rule: rule)
             for id in untrimmed { known.titles[id] = try reader.memory(id: id)?.title }
             for id in Set(ids) {
                 var isDeleted = try reader.isDeletedOrErased(id)
@@ -109,6 +130,7 @@ extension MemoryOperations {
                 if isArchived { known.archived.insert(id) }
             }
             try known.compareTitles(of: unnamed, reader, now: now)
+            try known.findUnverifiable(among: writable, of: batch, skipsRemoved: skipsRemoved, reader, now: now)
             return known
         }.value
     }
@@ -130,8 +152,42 @@ extension KnownIDs {
             } else {
                 continue
             }
-            guard try reader.memory(overwrittenBy: row.title, in: row.namespace, now: now) == nil else { continue }
+            if let holder = try reader.memory(overwrittenBy: row.title, in: row.namespace, now: now) {
+                guard list == \.possiblyErased, replacesText(of: holder, with: row) else { continue }
+            }
             self[keyPath: list].insert(row.id)
+        }
+    }
+
+    /// A title may have been used again since its memory was erased.
+    private func replacesText(of holder: Memory, with row: Memory) -> Bool {
+        let isOlder = Timestamp.parse(row.updatedAt) ?? .max < Timestamp.parse(holder.updatedAt) ?? .min
+        return holder.content != row.content && (rule == .replace || (rule == .newer && !isOlder))
+    }
+
+    /// A row without a date may have any age. It is left out on request, but a warning for each would be noise.
+    fileprivate mutating func findUnverifiable(
+        among rows: [Memory], of batch: ImportBatch, skipsRemoved: Bool, _ reader: StoreReader, now: String
+    ) throws(StoreError) {
+        func isUnknown(_ id: String) throws(StoreError) -> Bool {
+            if isRemoved(id) || possiblyErased.contains(id) { return false }
+            if try reader.isArchived(id) { return false }
+            return try reader.memory(id: id) == nil
+        }
+        var coverage = try AuditCoverage(reader)
+        for row in rows where skipsRemoved || !batch.undatedIDs.contains(row.id) {
+            let createdAt = batch.undatedIDs.contains(row.id) ? nil : Timestamp.parse(row.createdAt)
+            guard try coverage.mayLackRemoval(ofMemoryIn: row.namespace, createdAt: createdAt), try isUnknown(row.id)
+            else { continue }
+            let holder = try reader.memory(overwrittenBy: row.title, in: row.namespace, now: now)
+            if let holder, !replacesText(of: holder, with: row) { continue }
+            unverifiable.insert(row.id)
+        }
+        // An approval request can quote its memory, which an earlier batch may have left out.
+        let sent = Set(rows.map(\.id))
+        for request in batch.rest.requests.map(\.pending) where skipsRemoved {
+            guard let id = request.memoryID, !sent.contains(id), try isUnknown(id) else { continue }
+            if try coverage.mayLackRemoval(ofMemoryIn: request.namespace, createdAt: nil) { unverifiable.insert(id) }
         }
     }
 }

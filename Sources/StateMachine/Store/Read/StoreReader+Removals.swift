@@ -31,11 +31,11 @@ private struct ErasedSpaces {
 
 /// Reads removals from the audit log and the archive, so each is known only as long as they keep it.
 extension StoreReader {
-    /// Returns the removals in some namespaces. The cost follows the number of removals, not the size of the store.
+    /// Returns the removals in some namespaces. It reads their audit log, whose length is limited, and their archive.
     public func removals(in namespaces: Set<String>) throws(StoreError) -> Removals {
         var removals = Removals()
         guard database.has(.history), !namespaces.isEmpty else { return removals }
-        let kinds = [ChangeKind.deleted, .purged, .erased].map { "\($0.rawValue)" }.joined(separator: ", ")
+        let kinds = [ChangeKind.deleted, .erased].map { "\($0.rawValue)" }.joined(separator: ", ")
         try database.scan(
             """
             SELECT namespace, title, kind FROM changes INDEXED BY changes_id
@@ -52,6 +52,12 @@ extension StoreReader {
             return true
         }
         for namespace in namespaces {
+            // A purge leaves no tombstone.
+            let purge = try database.row(
+                "SELECT 1 FROM changes WHERE namespace = ?1 AND kind = \(ChangeKind.purged.rawValue) LIMIT 1",
+                [.text(storedSpelling(namespace))]
+            ) { _ in true }
+            if purge != nil { removals.erasedNamespaces.insert(namespace) }
             try database.scan(
                 "SELECT title FROM archive WHERE namespace = ?1 AND archive_reason <> ?2",
                 [.text(storedSpelling(namespace)), .text(ArchiveInfo.expiredReason)]
@@ -63,17 +69,22 @@ extension StoreReader {
         return removals
     }
 
-    /// Returns for each record the root of the spaces with which it may have been erased, or nil. Such a record is
-    /// absent, and older than the erasure.
-    public func erasedRoots(of records: [StoredRecord], at now: Int64) throws(StoreError) -> [String?] {
+    /// Returns for each record the root of the spaces with which it may have been erased, or nil.
+    public func erasedRoots(of records: [StoredRecord]) throws(StoreError) -> [String?] {
         let places = try erasedSpaces()
-        var found: [String?] = []
-        for record in records {
-            var root = places.first { $0.mayHaveHeld(record) }?.root
-            if root != nil, try database.recordRow(record.space, record.key, at: now)?.isLive == true { root = nil }
-            found.append(root)
+        return records.map { record in places.first { $0.mayHaveHeld(record) }?.root }
+    }
+
+    /// Whether an import would store a version of the record that the store does not have.
+    public func isNew(_ record: StoredRecord, under rule: ConflictRule, at now: Int64) throws(StoreError) -> Bool {
+        guard database.has(.records), let found = try database.recordRow(record.space, record.key, at: now),
+            found.isLive
+        else { return true }
+        return switch rule {
+        case .skip: false
+        case .newer: record.updatedNanoseconds > found.record.updatedNanoseconds
+        case .replace: record.updatedNanoseconds != found.record.updatedNanoseconds
         }
-        return found
     }
 
     /// Leaves out the erasures of spaces without changes, since the erasure of a namespace has some for every person.
