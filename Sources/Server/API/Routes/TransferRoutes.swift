@@ -309,6 +309,6 @@ private enum Shapes {
         "brought_back?": Shape.list([
             "id": .text, "namespace": .text, "title": .text, "was": .choice(["archived", "deleted"]),
         ]).described("The memories that had been removed here. With skip_removed, it is present and empty."),
-        "warnings?": .texts.described("The places where erased records, or erased rows without an id, may be back."),
+        "warnings?": .texts.described("Where purged or erased data that the import cannot name may be back."),
     ]).named("ImportReport")
 }
