@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test(arguments: Loss.allCases)
-    func `a new row needs no warning, but cannot be verified without a date`(loss: Loss) async throws {
+    func `a new row is accepted by its date, and cannot be verified without one`(loss: Loss) async throws {
         try await node.store("earlier")
         try await lose(loss)
         let id = try await node.store("model")
@@ -85,7 +85,8 @@ import Testing
         expectSame(skipping["created"], 1)
         #expect(skipping["errors"]?.text.contains("undated: left out") == true)
         let plain = try await node.expect(200, "POST /cluster/v1/import", body)
-        expectSame([plain["created"], plain["warnings"]], [1, nil])
+        expectSame(plain["created"], 1)
+        #expect(plain["warnings"]?.text.contains("older than the audit log") == true)
     }
 
     @Test func `old rows need no warning while the audit log is complete`() async throws {

@@ -24,7 +24,7 @@ private struct KnownIDs: Sendable {
 /// The messages about new rows that are older than the audit log, which alone shows some removals (`AuditCoverage`).
 package enum UnverifiableRows {
     package static let warning =
-        "some new rows are older than the audit log here, so the import cannot tell whether they had been purged or "
+        "new rows may be older than the audit log here, so the import cannot tell whether they had been purged or "
         + "erased. If they had, remove them again"
     /// With `skip_removed`, the row is left out. That is an error, since it may never have been removed.
     static let error =
@@ -165,7 +165,7 @@ extension KnownIDs {
         return holder.content != row.content && (rule == .replace || (rule == .newer && !isOlder))
     }
 
-    /// A row without a date may have any age. It is left out on request, but a warning for each would be noise.
+    /// A row without a date may have any age.
     fileprivate mutating func findUnverifiable(
         among rows: [Memory], of batch: ImportBatch, skipsRemoved: Bool, _ reader: StoreReader, now: String
     ) throws(StoreError) {
@@ -175,7 +175,7 @@ extension KnownIDs {
             return try reader.memory(id: id) == nil
         }
         var coverage = try AuditCoverage(reader)
-        for row in rows where skipsRemoved || !batch.undatedIDs.contains(row.id) {
+        for row in rows {
             let createdAt = batch.undatedIDs.contains(row.id) ? nil : Timestamp.parse(row.createdAt)
             guard try coverage.mayLackRemoval(ofMemoryIn: row.namespace, createdAt: createdAt), try isUnknown(row.id)
             else { continue }
