@@ -68,7 +68,8 @@ OLDEST_SWIFT = Requirement(
 HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
 # The releases with client packages, oldest first.
-RELEASE_COMMITS = {"0.2.0": "9b9748a9", "0.3.0": "6da3845d", "0.4.0": "33e81ee9", "0.5.0": "9f028a59"}
+RELEASE_COMMITS = {
+    "0.2.0": "9b9748a9", "0.3.0": "6da3845d", "0.4.0": "33e81ee9", "0.5.0": "9f028a59", "0.6.0": "5e007784"}
 PREVIOUS_RELEASE = list(RELEASE_COMMITS.values())[-1]
 MUTANTS = ("build", "build-mutants")
 RELEASES = ("build", "build-releases")
