@@ -173,11 +173,13 @@ class Node(Process):
 class Cluster:
     """Starts one node for each list of flags, and does not wait for them. A node's place is its id minus 1."""
 
-    def __init__(self, sandbox: Sandbox, flags: list[list[str]], models: str = "") -> None:
+    def __init__(self, sandbox: Sandbox, flags: list[list[str]], models: str = "", parent: Path | None = None) -> None:
+        """The data directories are in `parent`, by default the sandbox's home."""
         self.sandbox, self.flags, self.models = sandbox, flags, models
         self.ports = [free_port() for _ in flags]
         self.peers = [f"--peer={place + 1}=127.0.0.1:{free_port()}" for place in range(len(flags))]
-        self.nodes = [self._start(place) for place in range(len(flags))]
+        self.nodes = [
+            self._start(place, str(parent / f"node-{place + 1}") if parent else "") for place in range(len(flags))]
         self.endpoints = ",".join(node.endpoint for node in self.nodes)
 
     def _start(self, place: int, data: str = "") -> Node:

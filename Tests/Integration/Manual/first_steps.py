@@ -16,6 +16,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from processes import MNEME, ROOT, Process, Sandbox, until  # noqa: E402
+from shell import SHORT_ID, Shell, prompted_commands, script_commands  # noqa: E402
 
 PYTHON = ROOT / ".build/python/bin/python"
 # Builds, installations and campaigns have their own steps.
@@ -33,7 +34,6 @@ CLAIMS = {
     "export PATH": "",
     "mneme cluster up": "http://127.0.0.1:9079",
 }
-ID = r"\b[0-9a-f]{8}\b"
 
 
 class Mirror(http.server.SimpleHTTPRequestHandler):
@@ -46,7 +46,7 @@ class Mirror(http.server.SimpleHTTPRequestHandler):
 
 def normalized(output):
     """Removes what differs between runs: ids, times, process ids, log positions, and which node leads."""
-    output = re.sub(ID + r"(-[0-9a-f-]{27}|-…)?", "ID", output)
+    output = re.sub(SHORT_ID + r"(-[0-9a-f-]{27}|-…)?", "ID", output)
     output = re.sub(r"\d{4}-\d\d-\d\d\S*|[\d.]+ s |pid \d+|node \d is|term \d+|\d+(?= of 60.*\nKilled)", "N", output)
     rows = re.findall(r"(?m)^127.0.0.1:\d+ (.*)\n", output)
     table = "".join(sorted(re.sub(r"\d+", "N", re.sub(r"connect: .*", "", row)).strip() + "\n" for row in rows))
@@ -57,24 +57,17 @@ class Reader:
     def __init__(self, sandbox):
         self.sandbox = sandbox
         self.cluster = None
-        # The short ids of the page, and those of this run.
-        self.ids = {}
         programs = sandbox.home / ".build/debug"
         programs.mkdir(parents=True)
         (programs / "mneme").symlink_to(MNEME)
-        (sandbox.home / "state").write_text("cd")
         sandbox.environment |= {
-            "PATH": f"{programs}:{os.environ['PATH']}", "SHELL": "/bin/bash", "NO_COLOR": "1",
-            "HF_ENDPOINT": "http://127.0.0.1:8000"}
+            "PATH": f"{programs}:{os.environ['PATH']}", "NO_COLOR": "1", "HF_ENDPOINT": "http://127.0.0.1:8000"}
+        self.shell = Shell(sandbox.environment, sandbox.home / "state")
 
     def run(self, command):
-        script = f"set -e; . ~/state\n{command}\n(export -p; echo cd $PWD) > ~/state"
-        result = subprocess.run(
-            ["script", "--quiet", "--return", "--command", script, "/dev/null"], env=self.sandbox.environment,
-            input="y\n" * ("mcp install" in command), capture_output=True, text=True, timeout=300)
+        result = self.shell.run(command, typed="y\n" * ("mcp install" in command))
         assert result.returncode == 0, result.stdout
-        # A slow command shows its progress and then erases it. Text mode has turned the carriage return into a newline.
-        return re.sub(r".*\n\x1b\[K", "", result.stdout)
+        return result.stdout
 
     def type(self, command):
         print("$", command, flush=True)
@@ -86,21 +79,21 @@ class Reader:
         if "LEADER_PID" in command:
             [leader] = re.findall(r"(\d) +voter +leader", self.run("mneme cluster status"))
             command = command.replace("LEADER_PID", self.cluster.logged(rf"node {leader} started: pid (\d+)")[1])
-        return self.run(re.sub(ID, lambda id: self.ids[id[0]], WITHOUT_BUILD.get(command, command)))
+        return self.run(WITHOUT_BUILD.get(command, command))
 
     def stop_cluster(self):
         self.cluster.child.send_signal(signal.SIGINT)
         self.cluster.child.wait(60)
 
     def console(self, block):
-        for command, shown in re.findall(r"(?m)^\$ (.*)\n((?:[^$\n].*\n|\n)*)", block):
+        for command, shown in prompted_commands(block):
             output = self.type(command)
             pattern = ".*".join(re.escape(part.strip()) for part in normalized(shown).split("…"))
             assert re.fullmatch(pattern, normalized(output)), f"the page shows\n{shown}but it prints\n{output}"
-            self.ids = dict(zip(re.findall(ID, shown), re.findall(ID, output))) | self.ids
+            self.shell.match_ids(shown, output)
 
     def sh(self, block):
-        for command in filter(None, re.sub(r" +# .*|\\\n", "", block).splitlines()):
+        for command in script_commands(block):
             if re.match(SKIPPED, command):
                 continue
             [claim] = [claim for start, claim in CLAIMS.items() if command.startswith(start)]
