@@ -59,6 +59,26 @@ def test_proxies_of_the_environment(node: Node, proxy: Proxy, monkeypatch: pytes
     assert mnemedb._endpoints.parse_endpoints("mneme.invalid", prefers_tls=False)[0].proxy is None
 
 
+@pytest.mark.parametrize(
+    ("listed", "direct", "proxied"),
+    [
+        (".corp.example.org,10.0.0.0/8", ["10.0.0.1", "a.corp.example.org", "CORP.example.org."], ["11.0.0.1"]),
+        ("example.org", ["db.example.org"], ["badexample.org", "example.org.evil.test"]),
+        ("*.example.org  10.0.0.1", ["db.example.org", "10.0.0.1", "[::ffff:10.0.0.1]"], ["110.0.0.1"]),
+        ("db:9078, 10.0.0.1:9078,[fd00::1]:9078", ["db:9078", "10.0.0.1:9078", "[fd00::1]:9078"], ["db", "[fd00::1]"]),
+        ("db:80", ["http://db"], ["db"]),
+        ("fd00::/8,10.1.2.3/16", ["[fd00:0::5]", "10.1.0.1"], ["[fe00::5]", "10.2.0.1"]),
+        ("db,*", ["other", "10.0.0.1"], []),
+        ("10.0.0.0/33,,.", [], ["10.0.0.1", "db"]),
+    ],
+)
+def test_no_proxy(listed: str, direct: list[str], proxied: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("http_proxy", "proxy.invalid:3128")
+    monkeypatch.setenv("no_proxy", listed)
+    endpoints = mnemedb._endpoints.parse_endpoints(direct + proxied, prefers_tls=False)
+    assert [endpoint.proxy is None for endpoint in endpoints] == [True] * len(direct) + [False] * len(proxied)
+
+
 def test_a_lost_response_is_retried_under_one_key(client: Client, proxy: Proxy, name: str) -> None:
     client.records.write([mnemedb.Append(name, "kept"), mnemedb.Append(name, "popped")])
     proxy.faults = ["drop", 502, "drop"]
@@ -218,6 +238,9 @@ def test_a_key_file_is_read_again_after_a_refusal(tmp_path: Path, monkeypatch: p
                 client.list()
             file.write_text(root)
             assert client.records.append("log", 1) == next(watch).key
+        for encoding in "utf-16-le", "utf-16-be", "utf-32-le":
+            file.write_text(f"\ufeff{root}\r\n", encoding)
+            assert not mnemedb.connect(node.url).list()
     finally:
         node.kill()
 

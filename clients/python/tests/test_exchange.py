@@ -219,3 +219,28 @@ def test_a_forked_child_leaves_the_connections_of_its_parents_loop_alone(client:
         assert [record.key for record in await client.aio.records.find(name)] == ["child", "parent"]
 
     asyncio.run(in_parent())
+
+
+@pytest.mark.parametrize("turns", range(8))
+def test_a_connection_may_end_in_any_turn_of_the_loop(bench: Bench, turns: int) -> None:
+    """Python 3.10 detaches the socket of a TLS transport one turn before it reports the end of the connection."""
+    may_close = threading.Event()
+
+    def respond_and_close(connection: socket.socket, requests: BufferedReader) -> None:
+        respond(connection, requests, [EMPTY])
+        may_close.wait()
+
+    async def exchange(connection: Connection) -> bytes:
+        await connection.send(Request("POST", "/", {}, httpx.Headers(), None))
+        return await connection.receive_all()
+
+    async def twice(connection: Connection) -> bytes:
+        await exchange(connection)
+        may_close.set()
+        bench.closed.acquire()
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        return await exchange(connection)
+
+    with bench.server(respond_and_close, [EMPTY]) as connection:
+        assert bench.run(twice(connection)) == b""

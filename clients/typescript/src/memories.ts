@@ -271,13 +271,14 @@ export class Memories {
     return Boolean(await remove().catch(unlessMissing));
   }
 
-  /** Removes a memory and its history from the files of every node. This cannot be undone. */
-  erase(id: string, options?: WriteOptions): Promise<Erasure>;
   /**
    * Removes the memories, approval requests and records of a namespace and all below it from the files of every node.
    * This cannot be undone. The result and a warning name what was left. After an error, repeat the call.
    */
   erase(subtree: { namespace: string; id?: never }, options?: NamespaceErasureOptions): Promise<NamespaceErasure>;
+  // Inference takes the last overload, and programs rely on its being this one.
+  /** Removes a memory and its history from the files of every node. This cannot be undone. */
+  erase(id: string, options?: WriteOptions): Promise<Erasure>;
   async erase(
     target: string | { namespace: string }, options: NamespaceErasureOptions = {},
   ): Promise<Erasure | NamespaceErasure> {

@@ -159,6 +159,10 @@ test("TLS works with a key whose file is read again after a 401", async (t) => {
   await assert.rejects(db.list(), PermissionDenied);
   writeFileSync(file, `${secret}\n`);
   await Promise.all([db.list(), db.watch()]);
+  for (const encoding of ["utf8", "utf16le"]) {
+    writeFileSync(file, `\ufeff${secret}\r\n`, encoding);
+    await connect(address, { certs: join(certs, "client-admin") }).list();
+  }
   const denied = await db.remember("text").catch((error) => error);
   assert.equal(denied.status, 403);
   assert.ok(!inspect([db, denied], { depth: null, showHidden: true }).includes(secret));

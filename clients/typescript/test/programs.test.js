@@ -1,6 +1,8 @@
 // Small programs that must keep working.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { after, before, describe, it } from "node:test";
+import { fileURLToPath } from "node:url";
 import { LeaseLost, open, stop, temporary } from "mnemedb";
 import { mneme, newDirectory, until } from "./nodes.js";
 
@@ -92,6 +94,13 @@ describe("a program", () => {
     assert.equal(await db.lease("brief", () => "held", options), "held");
     await db.records.put("brief", "k", 1, options);
     assert.equal((await db.records.get("brief", "k")).ttlSecs, 90.2);
+  });
+
+  it("compiles", () => {
+    const file = fileURLToPath(new URL("programs.ts", import.meta.url));
+    const options = ["--noEmit", "--strict", "--target", "es2022", "--module", "node16", "--skipLibCheck"];
+    const { status, stdout } = spawnSync("tsc", [...options, file], { encoding: "utf8" });
+    assert.equal(status, 0, stdout);
   });
 
   it("shortens an id", async () => {

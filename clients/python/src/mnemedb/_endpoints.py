@@ -1,15 +1,15 @@
 """The addresses of nodes, and the TLS settings and proxies with which they are reached."""
 
-import ipaddress
 import os
 import re
 import ssl
-import urllib.request
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import httpx
+
+from ._proxies import proxy_for
 
 FilePath = str | os.PathLike[str]
 TLSFiles = tuple[FilePath | None, FilePath | tuple[FilePath, FilePath] | None, FilePath | None]
@@ -63,27 +63,7 @@ def _parse(text: str, prefers_tls: bool) -> Endpoint:
         raise ValueError(f"the address of a node is invalid; {_FORMS}")
     if not has_scheme and not re.search(r":\d+$", text.partition("/")[0]):
         url = url.copy_with(port=_DEFAULT_PORT)
-    return Endpoint(str(url).rstrip("/"), _proxy(url))
-
-
-def _proxy(url: httpx.URL) -> httpx.Proxy | None:
-    """Returns the proxy that the environment names. A proxy could not reach this machine's loopback address."""
-    proxies = urllib.request.getproxies()
-    address = proxies.get(url.scheme) or proxies.get("all")
-    if not address or _is_loopback(url.host) or urllib.request.proxy_bypass(url.netloc.decode()):
-        return None
-    try:
-        return httpx.Proxy(address if "://" in address else f"http://{address}")
-    except (ValueError, httpx.InvalidURL):
-        raise ValueError(f"the proxy in {url.scheme.upper()}_PROXY or ALL_PROXY is not a valid URL") from None
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        address = ipaddress.ip_address(host)
-    except ValueError:
-        return host.rstrip(".").rpartition(".")[2] == "localhost"
-    return address.is_loopback or address.is_unspecified
+    return Endpoint(str(url).rstrip("/"), proxy_for(url))
 
 
 def tls_context(

@@ -108,8 +108,17 @@ class _Receiver(asyncio.Protocol):
         self.error = error
         self._wake()
 
+    @property
+    def socket(self) -> Any:
+        """None once the transport has ended. With TLS, Python 3.10 calls `connection_lost` one turn later."""
+        return None if self.has_ended else self.transport.get_extra_info("socket")
+
+    @property
+    def unsent_bytes(self) -> int:
+        return self.transport.get_write_buffer_size() if self.socket else 0
+
     def take(self) -> bytes:
-        if len(self.parts) == _WAITING_PARTS_MAX and not self.has_ended:
+        if len(self.parts) == _WAITING_PARTS_MAX and self.socket:
             self.transport.resume_reading()
         return self.parts.popleft()
 
@@ -156,25 +165,24 @@ class AsyncExchange(Exchange):
 
     def _is_quiet(self) -> bool:
         receiver = self._receiver
-        if not receiver or receiver.parts or receiver.has_ended or receiver.transport.is_closing():
+        if not receiver or receiver.parts or not receiver.socket or receiver.transport.is_closing():
             return False
         # The loop may not have run since the server closed the connection.
-        descriptor = receiver.transport.get_extra_info("socket").fileno()
-        return not receiver.transport.get_write_buffer_size() and not _is_readable(descriptor)
+        return not receiver.unsent_bytes and not _is_readable(receiver.socket.fileno())
 
     async def _write(self, message: bytes) -> None:
         assert self._receiver
-        if not self._receiver.has_ended:
+        if self._receiver.socket:
             self._receiver.transport.write(message)
 
     async def _read(self) -> bytes:
         if not (receiver := self._receiver):
             return b""
         while not receiver.parts and not receiver.has_ended:
-            unsent = receiver.transport.get_write_buffer_size()
+            unsent = receiver.unsent_bytes
             await receiver.wait(self.timeouts.limit(self.timeouts.silence))
             # A server that still takes the request is not silent.
-            if not receiver.parts and not receiver.has_ended and receiver.transport.get_write_buffer_size() == unsent:
+            if not receiver.parts and not receiver.has_ended and receiver.unsent_bytes == unsent:
                 raise httpx.TimeoutException("timed out")
         if receiver.parts:
             return receiver.take()
