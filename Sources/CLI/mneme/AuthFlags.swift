@@ -1,4 +1,5 @@
 import ArgumentParser
+import Client
 import ClusterTools
 import Foundation
 import JSON
@@ -37,7 +38,7 @@ struct AuthFlags: ParsableArguments {
     }
 
     func sharedKey() throws -> String? {
-        if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
+        if let apiKeyFile { return try Self.checked(KeyFile.key(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
         let legacy = LegacySettings(
             ProcessInfo.processInfo.environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
         if let path = legacy.unreadablePath {
@@ -68,6 +69,13 @@ struct AuthFlags: ParsableArguments {
 
 /// Reads keys and certificates from files.
 enum KeyFile {
+    /// Returns the API key in a file.
+    static func key(_ path: String) throws -> String {
+        do { return try APIKeyFile.read(path) } catch {
+            throw ToolError("cannot read \(path): \(error.localizedDescription)")
+        }
+    }
+
     /// Returns the file's text without a byte-order mark or surrounding whitespace.
     static func text(_ path: String) throws -> String {
         do {

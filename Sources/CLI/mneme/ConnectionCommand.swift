@@ -82,7 +82,7 @@ struct ConnectionCommand: ParsableCommand {
         }
 
         func run() throws {
-            let key = ClientOptions(apiKey: try apiKeyFile.map(Self.text) ?? apiKey).apiKey
+            let key = ClientOptions(apiKey: try apiKeyFile.map(KeyFile.key) ?? apiKey).apiKey
             if let key, key.isEmpty || key.contains(where: \.isNewline) {
                 throw ValidationError("the API key must be one line that is not empty")
             }
@@ -97,11 +97,6 @@ struct ConnectionCommand: ParsableCommand {
             }
             if use { return ConnectionCommand.announceDefault(name) }
             if saved.defaultName != name { print("To make it the default, run: mneme connection use \(name)") }
-        }
-
-        private static func text(of path: String) throws -> String {
-            guard let file = FileHandle(forReadingAtPath: path) else { throw ToolError("open \(path)", errno: errno) }
-            return String(decoding: try file.read(upToCount: 1 << 16) ?? Data(), as: UTF8.self)
         }
     }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Client
 import Federation
 import Foundation
 import LegacySync
@@ -53,11 +54,10 @@ struct FederationFlags: ParsableArguments {
 
     private func apiKey() throws -> String? {
         guard let quorumApiKeyFile else { return nil }
-        let text: String
-        do { text = try String(contentsOfFile: quorumApiKeyFile, encoding: .utf8) } catch {
+        let key: String
+        do { key = try APIKeyFile.read(quorumApiKeyFile) } catch {
             throw ServeFailure(message: "read --quorum-api-key-file \(quorumApiKeyFile): \(error.localizedDescription)")
         }
-        let key = text.trimmingCharacters(in: .whitespacesAndNewlines.union(["\u{FEFF}"]))
         guard !key.isEmpty, key.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
             throw ServeFailure(message: "--quorum-api-key-file \(quorumApiKeyFile) must hold one key in visible ASCII")
         }

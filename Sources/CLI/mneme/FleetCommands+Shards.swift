@@ -50,7 +50,7 @@ extension FleetCommands {
 
         func run() async throws {
             let fleet = FleetClient(try client.client())
-            let (urls, key) = (try client.shardURLs(addresses), try shardKeyFile.map(KeyFile.text))
+            let (urls, key) = (try client.shardURLs(addresses), try shardKeyFile.map(KeyFile.key))
             if try await fleet.status() == nil { try await found(fleet, adding: urls, key: key) }
             client.report(
                 try await fleet.add(name, at: urls, key: key), about: name,
@@ -112,7 +112,7 @@ extension FleetCommands {
         func run() async throws {
             let answer = try await FleetClient(try client.client()).replace(
                 name, at: try client.shardURLs(addresses), isEmpty: empty, isForced: force, discards: discard,
-                key: try shardKeyFile.map(KeyFile.text))
+                key: try shardKeyFile.map(KeyFile.key))
             let done = discard ? "\(name) keeps no hidden rows" : "the cluster at these addresses serves as \(name)"
             client.report(answer, about: name, done)
         }

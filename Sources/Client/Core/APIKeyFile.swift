@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 
 /// Reads a key or token from a file that another program replaces.
-enum APIKeyFile {
+package enum APIKeyFile {
     private static let bytesMax = 65_536
     private static let lastKeys = Mutex([String: String]())
 
@@ -10,9 +10,7 @@ enum APIKeyFile {
     static func key(at path: String) throws(ClientError) -> String {
         var problem = "it is empty"
         do {
-            let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-            let key = trimmed(String(decoding: try file.read(upToCount: bytesMax) ?? Data(), as: UTF8.self))
-            try file.close()
+            let key = try read(path)
             if !key.isEmpty { lastKeys.withLock { $0[path] = key } }
         } catch {
             problem = error.localizedDescription
@@ -20,6 +18,20 @@ enum APIKeyFile {
         if let key = lastKeys.withLock({ $0[path] }) { return key }
         // The path is not quoted, because it may be a key that was put into the wrong variable.
         throw .invalidRequest("cannot read the key file (\(ClientOptions.keyFileVariable)): \(problem)")
+    }
+
+    /// Returns a key file's text, without whitespace around it. Nodes and commands read all key files with this.
+    package static func read(_ path: String) throws -> String {
+        let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+        let data = try file.read(upToCount: bytesMax) ?? Data()
+        try file.close()
+        // Windows PowerShell saves UTF-16. A mark of UTF-32 begins like one of UTF-16, so it comes first.
+        let marks: KeyValuePairs<[UInt8], String.Encoding> = [
+            [0xFF, 0xFE, 0, 0]: .utf32LittleEndian, [0, 0, 0xFE, 0xFF]: .utf32BigEndian,
+            [0xFF, 0xFE]: .utf16LittleEndian, [0xFE, 0xFF]: .utf16BigEndian,
+        ]
+        let decoded = marks.first { data.starts(with: $0.key) }.flatMap { String(data: data, encoding: $0.value) }
+        return trimmed(decoded ?? String(decoding: data, as: UTF8.self))
     }
 
     /// A key that was pasted or read from a file often has a space or a line break around it.
