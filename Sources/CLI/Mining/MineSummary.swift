@@ -31,6 +31,8 @@ package struct MineSummary {
     var ignoredButStored: [String] = []
     /// The paths of the notes that replace a different text from another checkout.
     var otherCheckouts: [String] = []
+    /// False if only the history has one of those texts.
+    var archivesOtherCheckouts = true
     /// The archived parts that have `ClientText`.
     var replaced = 0
     /// The memories of a dry run.
@@ -111,9 +113,10 @@ package struct MineSummary {
         lines += list(
             "Of those, pinned or with their own priority", gonePriorities.map { "\($0) (priority \($1))" }.sorted(),
             "if one has moved, give its new memory that priority with `mneme update`")
+        let keeper = archivesOtherCheckouts ? "the archive keeps that text" : "`mneme history` has that text for a time"
         lines += list(
             "Notes that \(isDryRun ? "would replace" : "replaced") a different text from another checkout",
-            otherCheckouts, "the archive keeps that text; to keep both current, give each checkout its own -n")
+            otherCheckouts, "\(keeper); to keep both current, give each checkout its own -n")
         return lines + ignoredLines
     }
 

@@ -16,11 +16,8 @@ extension Miner {
         let isRelabeled =
             old.origin != metadata.string("mined_id")
             || ["mined_title", "mined_date"].contains { metadata[$0] != nil && metadata[$0] != old.noteFields[$0] }
-        let location = metadata["mined_path"]?.stringValue
-        // The path in another checkout serves as long as it exists.
-        let earlierPath = old.noteFields["mined_path"]?.stringValue
-        let lacksPath = location != nil && location != earlierPath && earlierPath.map(Files.exists) != true
-        guard !options.isDryRun, isChanged || isRaised || isRelabeled || lacksPath else {
+        // Another path alone is no change, since each checkout has its own.
+        guard !options.isDryRun, isChanged || isRaised || isRelabeled else {
             if isChanged { summary.updated += 1 } else { summary.unchanged += 1 }
             return old
         }
@@ -42,9 +39,12 @@ extension Miner {
             where link["relation"] == "supersedes" && link.string("target_id") == old.id {
                 try await store.send("DELETE", "/api/v1/links", link.keeping("source_id", "target_id", "relation"))
             }
+            let location = metadata["mined_path"]?.stringValue
             let isForeign = isChanged && location.map { noteIDs.isFromAnotherCheckout(old, than: $0) } == true
-            let updated = try await isForeign ? replace(memory, with: fields) : store.update(old.id, fields)
-            if isChanged || isRaised || isRelabeled { summary.updated += 1 } else { summary.unchanged += 1 }
+            let imported = isForeign ? try await replace(memory, with: fields) : nil
+            let updated = if let imported { imported } else { try await store.update(old.id, fields) }
+            if isForeign, imported == nil { summary.archivesOtherCheckouts = false }
+            summary.updated += 1
             return MinedNamespace.Stored(updated)
         } catch  where error is ErrorResponse || error is ToolError {
             refused(old.id, old.title, "\(error)", messages: isChanged ? part.messages : 0)
@@ -53,14 +53,14 @@ extension Miner {
     }
 
     /// Updates a memory by an import, which puts its earlier text into the archive.
-    private func replace(_ memory: JSONValue, with fields: JSONValue) async throws -> JSONValue {
+    /// - Returns: nil if the import is refused. It needs `admin` for another author's memory, and cannot wait for
+    ///   approval, unlike an update.
+    private func replace(_ memory: JSONValue, with fields: JSONValue) async throws -> JSONValue? {
         let changes = fields.adding("updated_at", .string(Now.text)).objectValue?.members ?? []
         let row = changes.reduce(memory) { $0.adding($1.key, $1.value) }
         let store = try await connected().store
         let importer = Importer(store.endpoints, onConflict: "replace", options: store.options)
-        let report = try await importer.run(export: ["memories": [row]])
-        guard report.memories == 1 else { throw ToolError((report.errors + report.notes).joined(separator: "; ")) }
-        return row
+        return try await importer.run(export: ["memories": [row]]).memories == 1 ? row : nil
     }
 
     /// Returns the number of archived memories, which is 0 or 1.

@@ -92,6 +92,9 @@ package final class Miner {
             if conversation.messages.isEmpty {
                 emptyNotes.formUnion([conversation.id, noteIDs.exclusiveID(of: note.location) ?? conversation.id])
             }
+            if note.hasUnreadableTitle {
+                progress.note("warning: \(note.path) is titled '\(conversation.title)': its own `title` is not a text")
+            }
             if note.unreadableDate != nil { unreadableDateCount += 1 }
             if let date = note.unreadableDate, unreadableDateCount <= Self.shownDateWarningsMax {
                 progress.note("warning: \(note.path) gets the time of its file: write the date '\(date)' as YYYY-MM-DD")
@@ -123,13 +126,7 @@ package final class Miner {
             return summary.skip(conversation, .outdated)
         }
         summary.omit(.removed, conversation.messages.count - parts.map(\.messages).reduce(0, +))
-        if let note = conversation.note {
-            let texts = Set(parts.map(\.text.fingerprint))
-            let outdated = stored.filter { !$0.isEdited && !texts.contains($0.fingerprint) }
-            if outdated.contains(where: { noteIDs.isFromAnotherCheckout($0, than: note.location) }) {
-                summary.otherCheckouts.append(note.location)
-            }
-        }
+        let foreignIDs = conversation.note.map { foreignTexts(among: stored, replacedBy: parts, of: $0) } ?? []
         try deliveries?.noteAttempt()
         let replaced = ClientText.replaceable(among: stored, isKnown: conversation.hasClientText)
         if try await lacksStoredMessages(conversation, parts, stored, isReplacing: !replaced.isEmpty) {
@@ -137,6 +134,18 @@ package final class Miner {
         } else {
             stored = try await write(parts, of: conversation, id: id, over: stored, replacing: replaced, in: namespace)
         }
+        if let note = conversation.note, !refusedIDs.isSuperset(of: foreignIDs) {
+            summary.otherCheckouts.append(note.location)
+        }
+    }
+
+    /// Returns the ids of a note's parts whose text came from another checkout, and is not in this one.
+    private func foreignTexts(
+        among stored: [MinedNamespace.Stored], replacedBy parts: [Conversation.Part], of note: Note
+    ) -> [String] {
+        let texts = Set(parts.map(\.text.fingerprint))
+        let outdated = stored.filter { !$0.isEdited && !texts.contains($0.fingerprint) }
+        return outdated.filter { noteIDs.isFromAnotherCheckout($0, than: note.location) }.map(\.id)
     }
 
     /// Returns the id under which a conversation is stored, or nil if this run has already read the same text. Two

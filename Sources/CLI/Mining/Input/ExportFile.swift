@@ -112,8 +112,9 @@ struct ExportFile {
             if !isIgnored, !visited.contains(Files.parent(location)) || Files.exists(location + "/.git") {
                 try ignored?.add(below: location)
             }
-            let entries = try Files.names(in: folder + "/").filter { !isHidden($0) }.map { name in
-                (path: folder + "/" + name, isIgnored: isIgnored || ignored?.contains(name, in: location) == true)
+            let entries = try Files.names(in: folder + "/").filter { !isHidden($0) }.map { name throws(ToolError) in
+                let isIgnored = isIgnored ? true : try ignored?.contains(name, in: location) == true
+                return (path: folder + "/" + name, isIgnored: isIgnored)
             }
             var found = entries.compactMap { entry in
                 var file = onDisk(entry.path)

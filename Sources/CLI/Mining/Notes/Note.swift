@@ -16,6 +16,8 @@ struct Note {
     let date: Instant?
     /// A date that is written in an unknown or ambiguous way, if the note has no other.
     let unreadableDate: String?
+    /// Whether its front matter has a `title` that is not a text.
+    let hasUnreadableTitle: Bool
 }
 
 extension Conversation {
@@ -33,16 +35,9 @@ extension Conversation {
         add(text, by: nil)
         let rawLines = (messages.first?.text ?? "").split(separator: "\n", maxSplits: 200)
         var lines = rawLines.map { WrittenText.trimmed(String($0)) }[...]
-        var fields: [String: String] = [:]
+        var fields = FrontMatter([])
         if lines.first == "---", let end = lines.dropFirst().firstIndex(of: "---") {
-            // A deeper line belongs to another field.
-            let indentation = rawLines[1].prefix(while: \.isWhitespace).count
-            for line in rawLines[..<end] where line.prefix(while: \.isWhitespace).count <= indentation {
-                let pair = line.split(separator: ":", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
-                guard pair.count == 2, fields[pair[0].lowercased()] == nil else { continue }
-                let isQuoted = ["\"", "'"].contains { pair[1].hasPrefix($0) && pair[1].hasSuffix($0) }
-                fields[pair[0].lowercased()] = isQuoted ? String(pair[1].dropFirst().dropLast()) : pair[1]
-            }
+            fields = FrontMatter(rawLines[1..<end])
             lines = lines[end...].dropFirst()
         }
         let heading = lines.first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
@@ -62,7 +57,8 @@ extension Conversation {
             .first
         note = Note(
             path: file.path, location: file.location, checkout: ids.checkout(of: file.location), date: date,
-            unreadableDate: date == nil ? dates.first { $0.contains(where: \.isNumber) } : nil)
+            unreadableDate: date == nil ? dates.first { $0.contains(where: \.isNumber) } : nil,
+            hasUnreadableTitle: fields.isUnreadable("title"))
         createdAt = date ?? file.time
     }
 
