@@ -164,6 +164,7 @@ extension ApplyContext {
         }
         guard let (key, bytes, detail, isOfRecord) = found else { return }
         if detail == Change.renamed { try removeRequestTexts(precedingRename: number) }
+        try noteTrimming(ofChange: number)
         try remove(.changes, key: [.integer(number)])
         if isOfRecord {
             changeCounters?.records -= 1

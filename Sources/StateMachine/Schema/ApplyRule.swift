@@ -45,4 +45,7 @@ extension ApplyRule {
 
     /// The vectors that a command carries for a text are stored as its passages.
     static let attachedVectorsArePassages = portableJSON
+
+    /// The store notes when a purge or an erasure leaves the audit log. See `TrimmedRemovals`.
+    package static let notesTrimmedRemovals = removals
 }

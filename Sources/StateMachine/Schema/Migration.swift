@@ -29,6 +29,7 @@ extension ApplyContext {
             try insert(.recordTotals, RecordTotals().values)
             try insert(.recordChangesRemoved, [.integer(1), .integer(0)])
         case .historyFixes: try exemptEarlierHistory()
+        case .notesTrimmedRemovals: try noteEarlierTrimming()
         default: break
         }
     }

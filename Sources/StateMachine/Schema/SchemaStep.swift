@@ -19,6 +19,7 @@ package enum SchemaStep: Int64, CaseIterable {
     case facts = 24
     case mergeFixes = 26
     case portableJSON = 28
+    case removals = 30
 
     /// The feature level, the tables that it adds, and the statements that create them.
     var definition: (level: UInt16, tables: [Table], statements: [String]) {
@@ -38,6 +39,7 @@ package enum SchemaStep: Int64, CaseIterable {
         case .facts: (FeatureLevel.facts, [.accesses], [AccessCounts.definition])
         case .mergeFixes: (FeatureLevel.mergeFixes, [.deletedTexts], Table.deletedTextDefinitions)
         case .portableJSON: (FeatureLevel.portableJSON, [], [])
+        case .removals: (FeatureLevel.removals, [.trimmedRemovals], [TrimmedRemovals.definition])
         }
     }
 }

@@ -74,7 +74,8 @@ import Testing
 
     @Test(arguments: Loss.allCases)
     func `a new row is accepted by its date, and cannot be verified without one`(loss: Loss) async throws {
-        try await node.store("earlier")
+        try await node.expect(200, "POST archive", "{'ids':['\(try await node.store("earlier"))']}")
+        try await node.expect(200, "DELETE archive", nil, [("X-Mneme-Shard", "s1")])
         try await lose(loss)
         let id = try await node.store("model")
         let row = try await #require(node.expect(200, "GET memories/\(id)")["memory"])

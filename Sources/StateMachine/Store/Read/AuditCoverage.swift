@@ -1,24 +1,26 @@
 /// The times from which the audit log has every removal. Only that log shows a purge, or where an erasure took place.
 ///
 /// Retention drops the oldest changes of a namespace first, and a move leaves the audit log on its source. The times are
-/// upper bounds, so the log may reach further back.
+/// upper bounds, so the log may reach further back. Retention counts only once it has dropped a removal.
 public struct AuditCoverage {
     private let reader: StoreReader
     /// The moves that brought a subtree to this shard.
     private var arrivals: [(change: Change, handover: Handover)] = []
     /// The time from which `arrivals` is complete.
     private var arrivalsStart = Int64.min
-    /// The times from which the store has all changes of memories, and also all changes of records.
+    /// The time from which the store has all changes of memories.
     private var streamStart = Int64.min
+    /// The times from which it has all purges and erasures of memories, and all erasures of records.
+    private var removalsStart = Int64.min
     private var recordsStart = Int64.min
     private var starts: [String: Int64] = [:]
 
     public init(_ reader: StoreReader) throws(StoreError) {
         self.reader = reader
         guard reader.database.has(.history) else { return }
-        streamStart = try timeOfFirstChange(after: Table.streamStartSQL)
-        recordsStart = try max(
-            streamStart, timeOfFirstChange(after: "coalesce((SELECT number FROM record_changes_removed), 0)"))
+        streamStart = try timeOfFirstChange()
+        removalsStart = try TrimmedRemovals.memories.time(in: reader.database)
+        recordsStart = try min(streamStart, TrimmedRemovals.records.time(in: reader.database))
         if let fleet = reader.fleet, fleet.map.epoch(of: fleet.shardName) > 0 {
             arrivals = try reader.handovers().filter { $0.handover.target == fleet.shardName }
             arrivalsStart = try retainedSince(in: nil)
@@ -30,7 +32,7 @@ public struct AuditCoverage {
     public mutating func mayLackRemoval(ofMemoryIn namespace: String, createdAt: Int64?) throws(StoreError) -> Bool {
         if starts[namespace] == nil {
             let retained = try retainedSince(in: reader.storedSpelling(namespace))
-            starts[namespace] = max(arrival(of: namespace), retained)
+            starts[namespace] = max(arrival(of: namespace), min(retained, removalsStart))
         }
         guard let start = starts[namespace], start != .min else { return false }
         return createdAt ?? .min <= start
@@ -58,9 +60,9 @@ public struct AuditCoverage {
         return min(streamStart, oldest ?? .max)
     }
 
-    /// - Parameter lastRemoved: SQL for the number of the last change that was removed, which is 0 if none was.
-    private func timeOfFirstChange(after lastRemoved: String) throws(StoreError) -> Int64 {
-        let number = try reader.database.integer("SELECT \(lastRemoved)")
+    /// Returns `.min` if no change has left the stream.
+    private func timeOfFirstChange() throws(StoreError) -> Int64 {
+        let number = try reader.database.integer("SELECT \(Table.streamStartSQL)")
         if number == 0 { return .min }
         return try reader.database.row(
             "SELECT at FROM changes WHERE number > ?1 AND \(Change.isNotCopySQL) ORDER BY number LIMIT 1",

@@ -7,7 +7,7 @@ extension StoreReader {
         "memories_f": "text_index", "memories": "memories", "links": "memories", "archive": "archive",
         "record": "records", "vectors": "vectors", "passages": "vectors", "changes": "audit_log",
         "sessions": "outcomes", "pending": "approval_requests", "registers": "registers", "tombstones": "tombstones",
-        "accesses": "memories", "deleted_texts": "tombstones",
+        "accesses": "memories", "deleted_texts": "tombstones", "trimmed_removals": "audit_log",
     ]
 
     /// Returns the bytes of each kind of content, with its indexes. It reads every page in use. If SQLite lacks the

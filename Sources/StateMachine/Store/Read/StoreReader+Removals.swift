@@ -88,12 +88,13 @@ extension StoreReader {
     }
 
     /// Leaves out the erasures of spaces without changes, since the erasure of a namespace has some for every person.
+    /// That tells nothing once changes of records have left the audit log.
     private func erasedSpaces() throws(StoreError) -> [ErasedSpaces] {
         guard database.has(.records) else { return [] }
         return try database.rows(
             """
             SELECT root, time FROM (SELECT namespace AS root, max(at) AS time FROM changes WHERE id = ?1 GROUP BY 1)
-            WHERE root = '' OR EXISTS (
+            WHERE root = '' OR (SELECT number FROM record_changes_removed) > 0 OR EXISTS (
                 SELECT 1 FROM changes WHERE namespace >= root AND namespace < root || '0' AND \(Change.isOfRecordSQL))
             ORDER BY root DESC
             """, [.text(EraseRecordsCommand.erasureID)]
