@@ -44,7 +44,10 @@ extension Validation {
     /// Checks the agent of a key or token.
     static func permanentAgentID(_ agent: String) -> String? {
         if let problem = agentID(agent) { return problem }
-        guard agent.hasPrefix("anonymous:") || agent.contains(":pid-") else { return nil }
+        guard isGenerated(agent) else { return nil }
         return "a key needs a permanent agent id, but '\(agent)' identifies a single request or process"
     }
+
+    /// Whether a name was made up for one request or one process.
+    static func isGenerated(_ agent: String) -> Bool { agent.hasPrefix("anonymous:") || agent.contains(":pid-") }
 }

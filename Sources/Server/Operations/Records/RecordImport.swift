@@ -1,3 +1,8 @@
+/// The record with which the command line gives each project of one name its namespace. Its space is that name.
+private enum ProjectRecord {
+    static let key = "mneme.project"
+}
+
 /// The result of an import of records.
 public struct RecordImportReport: Sendable {
     public var counts: MergeReport
@@ -45,8 +50,8 @@ private struct RecordReview: Sendable {
 
 /// The import of exported records.
 extension MemoryOperations {
-    /// Imports records in one command, which is refused if the caller may not write one of them. With `skipsRemoved`, it
-    /// leaves out those that may have been erased.
+    /// Imports records, or none if the caller may not write one of them. With `skipsRemoved`, it leaves out those that
+    /// may have been erased. A project's record is only ever added, since the store's agents get their namespace from it.
     public func importRecords(
         _ records: [StoredRecord], rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
     ) async throws(OperationError) -> RecordImportReport {
@@ -61,23 +66,37 @@ extension MemoryOperations {
         }.value
         var report = RecordImportReport(review, skipsRemoved: skipsRemoved)
         let kept = skipsRemoved ? review.others : records
-        if kept.isEmpty {
-            report.counts.skipped = records.count
-            return report
+        report.counts.skipped = records.count - kept.count
+        let commands =
+            [
+                "records": ImportRecordsCommand(kept.filter { $0.key != ProjectRecord.key }, rule: rule),
+                "projects": ImportRecordsCommand(kept.filter { $0.key == ProjectRecord.key }, rule: .skip),
+            ] as KeyValuePairs
+        for (name, command) in commands where !command.records.isEmpty {
+            let counts = try await command.submit(named: name, on: self, as: caller)
+            for count in [\MergeReport.created, \.replaced, \.unchanged, \.skipped] {
+                report.counts[keyPath: count] += counts[keyPath: count]
+            }
         }
-        let command = ImportRecordsCommand(kept, rule: rule)
-        try await requireLevel(FeatureLevel.records, for: "importing records", caller)
-        try await requireLevel(Command.importRecords(command).featureLevel, for: "importing vectors", caller)
-        // The other rows of the request are a second command, which uses the idempotency key itself.
+        return report
+    }
+}
+
+extension ImportRecordsCommand {
+    /// - Parameter name: Makes the command's idempotency key differ from that of the request.
+    fileprivate func submit(
+        named name: String, on operations: MemoryOperations, as caller: Caller
+    ) async throws(OperationError) -> MergeReport {
+        let command = Command.importRecords(self)
+        try await operations.requireLevel(FeatureLevel.records, for: "importing records", caller)
+        try await operations.requireLevel(command.featureLevel, for: "importing vectors", caller)
         var own = caller
         own.idempotency = caller.idempotency.map {
             Idempotency(
-                key: hexadecimal(SHA256Digest.of(Array("records \($0.key)".utf8))), requestDigest: $0.requestDigest)
+                key: hexadecimal(SHA256Digest.of(Array("\(name) \($0.key)".utf8))), requestDigest: $0.requestDigest)
         }
-        let committed = try await submit(.importRecords(command), own, at: synchronizedNow())
-        guard case .merged(let counts) = committed.outcome else { throw refusal(committed) }
-        report.counts = counts
-        report.counts.skipped += records.count - kept.count
-        return report
+        let committed = try await operations.submit(command, own, at: operations.synchronizedNow())
+        guard case .merged(let counts) = committed.outcome else { throw operations.refusal(committed) }
+        return counts
     }
 }

@@ -222,6 +222,8 @@ extension MemoryOperations {
         _ batch: ImportBatch, rule: ConflictRule, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ImportResult> {
         let now = now()
+        var batch = batch
+        if let permit = caller.permit { batch.replaceGeneratedNames(for: permit) }
         var rows = batch.rows
         rows.at = now.text
         if !batch.rest.requests.isEmpty { try caller.authorize(.approve) }
