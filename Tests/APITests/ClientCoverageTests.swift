@@ -47,7 +47,7 @@ struct ClientCoverageTests {
         "getStandard", "setStandard", "getTaxonomy", "getCapabilities", "getHealth", "getMetricsV1", "getStats",
         "getOpenAPI", "findOwners", "listShards", "getDigests", "getRowDigests", "getNodeMetrics", "clearModel",
         "checkModel", "useModel", "getLiveness", "callMCP", "getMetrics", "getReadiness", "checkDuplicate", "exportAll",
-        "callAgentMCP", "listErasable", "exportNamespace",
+        "callAgentMCP", "listErasable", "exportNamespace", "listSimilarPlaces",
         "importExport", "pushChanges", "listChanged", "getFeed", "getFeedQuery", "importRows",
     ]
 

@@ -217,6 +217,7 @@ package struct StoreClient: Sendable {
         }
         let text = JSONValue.object(rest).pretty
         Console.write((hasRecords ? "\n  ]," + text.dropFirst() : text) + "\n")
+        if let namespace { await warnOfPlaces(similarTo: namespace) }
     }
 
     /// Calls an MCP tool, for operations that have no HTTP route.

@@ -42,8 +42,9 @@ struct SearchCommand: AsyncParsableCommand {
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let cluster = try await client.memoryClient()
-        let page = try await cluster.search(query, filter, consistency: read.consistency)
-            .cut("results", to: limit, beyondPage: "narrow the search")
+        let page = try await read.page(filter, isJSON: client.json) {
+            try await cluster.search(query, $0, consistency: read.consistency)
+        }.cut("results", to: limit, beyondPage: "narrow the search")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             var document = JSONObject()
@@ -55,7 +56,7 @@ struct SearchCommand: AsyncParsableCommand {
             print(document.text)
             return
         }
-        try await RecalledText.printList(page.memories, read, cluster) { MemoryOutput.found($0, query: query) }
+        try await RecalledText.printList(page, read, cluster) { MemoryOutput.found($0, query: query) }
         page.printHint()
     }
 }
@@ -170,8 +171,9 @@ struct ListCommand: AsyncParsableCommand {
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let cluster = try await client.memoryClient()
-        let page = try await cluster.list(filter, consistency: read.consistency)
-            .cut("memories", to: limit, beyondPage: "continue with --offset")
+        let page = try await read.page(filter, isJSON: client.json) {
+            try await cluster.list($0, consistency: read.consistency)
+        }.cut("memories", to: limit, beyondPage: "continue with --offset")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             print(page.document.text)
@@ -181,7 +183,7 @@ struct ListCommand: AsyncParsableCommand {
         if page.memories.isEmpty, hasConditions || offset > 0 {
             MemoryOutput.noneMatches(in: namespace)
         } else {
-            try await RecalledText.printList(page.memories, read, cluster) { MemoryOutput.listed($0, in: namespace) }
+            try await RecalledText.printList(page, read, cluster) { MemoryOutput.listed($0, in: namespace) }
         }
         page.printHint()
     }
@@ -205,6 +207,23 @@ struct FilterArgument: ParsableArguments {
 struct PartialArgument: ParsableArguments {
     @Flag(inversion: .prefixedNo, help: "In a fleet, leave out the shards that do not answer, or never do so.")
     var partial: Bool?
+}
+
+extension ReadArguments {
+    /// An older node needs further reads for that, and those need a leader, which a weaker consistency does not.
+    var marksCorrections: Bool { consistency == .linearizable }
+
+    /// Reads a page, with the corrections of its memories if `RecalledText.printList` will show them.
+    fileprivate func page(
+        _ filter: MemoryFilter, isJSON: Bool, read: (MemoryFilter) async throws -> MemoryPage
+    ) async throws -> MemoryPage {
+        var asked = filter
+        asked.wantsSuccessors = marksCorrections && !isJSON
+        let page = try await read(asked)
+        // An older node's warning names a parameter that the user has not given.
+        let isIgnored = asked.wantsSuccessors && page.document["superseded_by"] == nil
+        return isIgnored && page.document["warning"] != nil ? try await read(filter) : page
+    }
 }
 
 extension MemoryPage {

@@ -30,14 +30,17 @@ enum RecalledText {
     /// Prints a list, and marks its corrected memories and the files of its notes.
     /// - Parameter printColumns: Prints the format for scripts. The marks then go to standard error.
     static func printList(
-        _ memories: [MemoryRecord], _ read: ReadArguments, _ cluster: MemoryClient,
+        _ page: MemoryPage, _ read: ReadArguments, _ cluster: MemoryClient,
         orElse printColumns: ([MemoryRecord]) -> Void
     ) async throws {
-        // The further reads need a leader, which a list with a weaker consistency does not.
-        let findsCorrections = read.consistency == .linearizable
-        if MemoryText.current.usesColor, findsCorrections, !memories.isEmpty {
+        func currentID(of memory: MemoryRecord) async throws(ClientError) -> String? {
+            if let known = page.document["superseded_by"] { return known[memory.id]?.stringValue }
+            return try await cluster.corrections(of: memory.id).successors.last
+        }
+        let memories = page.memories
+        if MemoryText.current.usesColor, read.marksCorrections, !memories.isEmpty {
             for var memory in memories {
-                memory.fields["superseded_by"] = .optional(try await cluster.corrections(of: memory.id).successors.last)
+                memory.fields["superseded_by"] = .optional(try await currentID(of: memory))
                 Console.write(line(memory) + "\n")
             }
             return
@@ -45,8 +48,8 @@ enum RecalledText {
         printColumns(memories)
         memories.forEach(notePath)
         do throws(ClientError) {
-            for memory in memories where findsCorrections && Console.outputFailure == nil {
-                guard let current = try await cluster.corrections(of: memory.id).successors.last else { continue }
+            for memory in memories where read.marksCorrections && Console.outputFailure == nil {
+                guard let current = try await currentID(of: memory) else { continue }
                 Console.error(
                     "note: \(MemoryText.shortID(memory.id)) is outdated: corrected by \(MemoryText.shortID(current))")
             }

@@ -29,6 +29,8 @@ public struct MemoryFilter: Hashable, Sendable {
     /// In a fleet, whether to leave out the shards that do not answer instead of failing. With nil, only a recall in a
     /// namespace does so, for the shards of its ancestors. `MemoryPage.missingShards` names them.
     public var acceptsPartial: Bool?
+    /// Whether a list or search adds `superseded_by` to its page. A node before 0.7.0 warns that it has ignored this.
+    package var wantsSuccessors = false
     public init(
         namespace: String? = nil, tier: String? = nil, limit: Int? = nil, offset: Int? = nil, since: String? = nil,
         until: String? = nil, tag: String? = nil, agentID: String? = nil, asAgent: String? = nil
@@ -57,6 +59,7 @@ public struct MemoryFilter: Hashable, Sendable {
         query.add("agent_id", agentID)
         query.add("as_agent", asAgent)
         query.add("partial", acceptsPartial?.description)
+        if wantsSuccessors { query.add("successors", "true") }
     }
 }
 

@@ -151,6 +151,23 @@ import Testing
         }
     }
 
+    @Test func `a page names the corrections that each shard has`() async throws {
+        let twins = try await Twins()
+        try await twins.fill()
+        for (source, target) in [("m1-3", "m0-3"), ("m2-3", "m1-3"), ("m1-7", "m0-7")] {
+            try await twins.write(
+                "POST links", "{'source_id':'\(source)','target_id':'\(target)','relation':'supersedes'}")
+        }
+        let expected: JSONValue = ["m0-3": "m2-3", "m1-3": "m2-3", "m0-7": "m1-7"]
+        for read in ["memories?limit=1000", "search?q=c&limit=1000"] {
+            for node in [twins.store] + twins.fleet.names.map({ twins.fleet[$0] }) {
+                #expect(await twins.call(node, "GET \(read)&successors=true").json["superseded_by"] == expected)
+            }
+        }
+        #expect(await twins.compare("GET memories?namespace=up&successors=true")["superseded_by"] == [:])
+        #expect(await twins.compare("GET memories")["superseded_by"] == nil)
+    }
+
     @Test func `every gathered read answers as one store does, also for a narrow key`() async throws {
         var twins = try await Twins()
         try await twins.fill()

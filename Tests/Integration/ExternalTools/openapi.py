@@ -234,6 +234,7 @@ def node(call):
     assert call("listErasable", namespace="nobody") == {
         "ids": [], "moved": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
     assert call("exportNamespace", namespace="nobody")["memories"] == []
+    assert call("listSimilarPlaces", namespace="nobody") == {"namespaces": [], "spaces": [], "scopes": []}
     held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}
     call("acquireLease", {"ttl_secs": 600, "wait_secs": 0}, name="job", expect=[409])
     call("renewLease", {**held, "ttl_secs": 900}, name="job")

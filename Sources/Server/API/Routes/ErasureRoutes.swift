@@ -83,8 +83,8 @@ enum ErasureRoutes {
         let value = found.value
         let lists: JSONValue = [
             "ids": .strings(value.ids), "moved": .strings(value.moved), "derived": .strings(value.derived),
-            "similar_namespaces": .strings(value.similarNamespaces),
-            "similar_spaces": .array(value.similarSpaces.map { .strings($0.labels) }),
+            "similar_namespaces": .strings(value.similar.namespaces),
+            "similar_spaces": .array(value.similar.spaces.map { .strings($0.labels) }),
         ]
         let document = lists.adding("label_shards", value.labelShards.map { .strings($0) })
         return found.response(200, document.adding("warning", value.warning.map(JSONValue.string)))

@@ -68,6 +68,7 @@ enum MemoryRoutes {
         return try await call.response(
             page.value.fields(hasCursor: cursor != nil) { PageCursor(after: $0, in: order) }
                 .adding("removed_captures", removed)
+                .adding("superseded_by", supersessions(in: page.value, call))
                 .adding("warning", call.ignoredFields(besides: Shapes.listing))
                 .adding("total", page.value.total.map { JSONValue.count(min($0, PageLimits.totalMax)) })
                 .adding("total_is_exact", page.value.total.map { JSONValue.bool($0 <= PageLimits.totalMax) })
@@ -76,6 +77,13 @@ enum MemoryRoutes {
                 .adding("filtered", list.filter == nil ? nil : true),
             lists: ["memories": ListMember(page.value.rows) { $0.memory($1, withVersion: wantsVersions) { _ in } }],
             at: page.stamp)
+    }
+
+    /// Returns the field `superseded_by` of a list or search, if the request asks for it.
+    static func supersessions(in page: Page<Memory>, _ call: RouteCall) async throws -> JSONValue? {
+        guard try call.query.bool("successors") == true else { return nil }
+        let ids = try await page.currentIDs(on: call.operations, as: call.caller)
+        return ids.map { .object(JSONObject($0.map { ($0.key, .string($0.value)) })) }
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
@@ -280,7 +288,7 @@ private enum Shapes {
     ]).adding(.warning).named("StoreReceipt")
 
     static let listing = Shape.memoryFilter.adding([
-        "offset?": .count, "cursor?": .cursor, "versions?": Shape.versionsFlag,
+        "offset?": .count, "cursor?": .cursor, "versions?": Shape.versionsFlag, "successors?": Shape.successorsFlag,
         "order?": .choice(ListOrder.allCases.map(\.rawValue))
             .described("The default is `priority`. `expiry` leaves out memories that never expire."),
         "author?": .text.described("Like `agent_id`, but also matches the name with any `:pid-` suffix."),

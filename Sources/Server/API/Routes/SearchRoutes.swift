@@ -44,6 +44,7 @@ enum SearchRoutes {
         // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
         return try await call.response(
             fields.adding("hint", (call.missingShardsHint ?? page.value.hint).map(JSONValue.string))
+                .adding("superseded_by", MemoryRoutes.supersessions(in: page.value, call))
                 .adding("warning", call.ignoredFields(besides: Shapes.search))
                 .adding("subtree", search.reachesSubtree ? true : nil)
                 .adding("filtered", search.filter == nil ? nil : true),
@@ -118,7 +119,7 @@ enum SearchRoutes {
 }
 
 private enum Shapes {
-    static let search = Shape.object(["q": .text]).adding(Shape.memoryFilter)
+    static let search = Shape.object(["q": .text, "successors?": Shape.successorsFlag]).adding(Shape.memoryFilter)
 
     static let question: Shape = [
         "context": .text.described("The query, in free text."), "namespace?": .text,

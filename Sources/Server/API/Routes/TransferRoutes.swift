@@ -20,7 +20,11 @@ enum TransferRoutes {
         Route(
             "GET", "/api/v2/export", .read, exportSubtree, id: "exportNamespace", tag: .transfer,
             summary: "Export a namespace and those below it", query: ["namespace": .text],
-            responses: [200: Shapes.export])
+            responses: [200: Shapes.export]),
+        Route(
+            "GET", "/api/v2/export/similar", .read, listSimilar, id: "listSimilarPlaces", tag: .transfer,
+            summary: "List the places with a similar name, which an export of the namespace omits",
+            query: ["namespace": .text], responses: [200: Shapes.similar]),
     ]
     /// The route to which `mneme import` sends the rows of a v0.6.3 database, including data that a v0.6.3 JSON export
     /// omits.
@@ -42,6 +46,19 @@ enum TransferRoutes {
         _ = try call.strictFields(query: ["namespace"])
         let namespace = WrittenText.trimmed(try call.query.text("namespace") ?? "")
         return try await response(call.operations.export(call.caller, within: namespace), warning: nil, call)
+    }
+
+    private static func listSimilar(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["namespace"])
+        let namespace = WrittenText.trimmed(try call.query.text("namespace") ?? "")
+        let found = try await SimilarPlaces.find(resembling: namespace, on: call.operations, as: call.caller)
+        let places: JSONValue = [
+            "namespaces": .strings(found.value.namespaces),
+            "spaces": .strings(found.value.spaces.map(\.namespace)),
+            "scopes": .array(
+                found.value.scopes.map { ["root": .string($0.root.namespace), "scope": .string($0.scope)] }),
+        ]
+        return found.response(200, places.adding("warning", found.value.warning.map(JSONValue.string)))
     }
 
     private static func response(
@@ -279,6 +296,13 @@ extension BodyFields {
 }
 
 private enum Shapes {
+    static let similar: Shape = [
+        "namespaces": .texts.described("Other spellings of the namespace that still have a text."),
+        "spaces": .texts.described("The namespaces of records that may be of the same person."),
+        "scopes": Shape.list(["root": .text, "scope": .text]).described("Pydantic AI conversations in a shared root."),
+        "warning?": .text.described("Says that a list is cut."),
+    ]
+
     static let link = Shape.linkKey.adding([
         "created_at": .time, "valid_from?": .time, "valid_until?": .time, "observed_by?": .text,
     ]).named("ExportedLink")

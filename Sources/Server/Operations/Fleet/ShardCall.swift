@@ -46,7 +46,7 @@ public enum ShardCalls {
         NearestCall.self, RecordSurveyCall.self,
         GossipCall.self, MembershipCall.self, SeedRootCall.self, DiscardStrayRowsCall.self,
         RegionsCall.self, RegistrationCall.self, ModelFilesCall.self,
-        LocateCall.self, TombstonesCall.self,
+        LocateCall.self, TombstonesCall.self, CurrentIDsCall.self,
     ]
 }
 

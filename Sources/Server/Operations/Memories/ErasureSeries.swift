@@ -4,9 +4,7 @@ public struct ErasableIDs: Sendable {
     /// The memories that were in the subtree, and are now in another namespace.
     public var moved: [String] = []
     public var derived: [String] = []
-    /// The first places outside the subtree whose names resemble its root.
-    public var similarNamespaces: [String] = []
-    public var similarSpaces: [RecordSpace] = []
+    public var similar = SimilarPlaces()
     /// In a fleet, the shards that may have records of the subtree, or their labels.
     public var labelShards: [String]?
     /// Names the shards that `derived` does not cover, and the similar places that the lists lack.
@@ -32,7 +30,6 @@ struct LastNamespacesCall: ShardCall {
 extension MemoryOperations {
     /// The store remembers no more erasures than this.
     private static let erasableMax = 100_000
-    private static let similarMax = 100
 
     /// Returns the ids that can be erased in a namespace and below it. In a fleet, each shard lists its own.
     public func erasableIDs(
@@ -63,25 +60,13 @@ extension MemoryOperations {
             }
         }
         if !found.ids.isEmpty { (found.derived, found.warning) = try await derivedIDs(from: found.ids, caller) }
-        let (namespaces, spaces, scopes) = try await read("similar names", caller) { reader throws(StoreError) in
-            try (
-                reader.namespaces(resembling: namespace), reader.spaces(resembling: namespace),
-                reader.conversationScopes(resembling: namespace)
-            )
-        }.value
-        found.similarNamespaces = Array(namespaces.prefix(Self.similarMax))
-        found.similarSpaces = Array(spaces.prefix(Self.similarMax))
-        var warnings = [found.warning].compactMap(\.self)
+        found.similar = try await SimilarPlaces.find(resembling: namespace, on: self, as: caller).value
         // Erasing a shared root would erase everybody's conversations, so only the adapter can remove these.
-        for (root, scope) in scopes where !spaces.contains(where: { root.labels.starts(with: $0.labels) }) {
-            warnings.append(
-                "not erased: the Pydantic AI conversations with the scope '\(scope)' in \(root.namespace). If that is "
-                    + "the same person, delete each of them with ConversationStore.delete, and then erase again.")
+        let conversations = found.similar.scopes.map { root, scope in
+            "not erased: the Pydantic AI conversations with the scope '\(scope)' in \(root.namespace). If that is "
+                + "the same person, delete each of them with ConversationStore.delete, and then erase again."
         }
-        if max(namespaces.count, spaces.count) > Self.similarMax {
-            warnings.append(
-                "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed.")
-        }
+        let warnings = ([found.warning] + conversations + [found.similar.warning]).compactMap(\.self)
         found.warning = warnings.isEmpty ? nil : warnings.joined(separator: " ")
         return named.with(found)
     }

@@ -10,6 +10,17 @@ public struct CurrentTextChange: Sendable {
 }
 
 extension StoreReader {
+    /// Returns the id of the current memory for each of these that is visible and superseded.
+    public func currentIDs(of ids: [String], now: String) throws(StoreError) -> [String: String] {
+        var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
+        var current: [String: String] = [:]
+        for position in try SuccessorChains.positionsOfTargets(among: ids, database) {
+            guard let memory = try memory(id: ids[position]), canSee(memory) else { continue }
+            current[memory.id] = try chains.chain(after: memory).last?.id
+        }
+        return current
+    }
+
     /// Returns the memories that a log entry has made current or outdated, among those that the reader can see.
     public func currentTextChange(atIndex index: UInt64, now: String) throws(StoreError) -> CurrentTextChange {
         var found = CurrentTextChange()

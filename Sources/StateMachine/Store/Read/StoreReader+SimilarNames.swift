@@ -1,7 +1,7 @@
 import Foundation
 import JSON
 
-/// The places outside a subtree that may hold data of the same person.
+/// The readable places outside a subtree that may hold data of the same person.
 ///
 /// A name is similar if some of its parts in a row spell the subtree's root, apart from case, Unicode form and percent
 /// escapes. Each place is cut after those parts, so that erasing its subtree erases nobody else's data.
@@ -22,7 +22,8 @@ extension StoreReader {
         ) { row in
             let namespace = row.text(0)
             let parts = namespace.unicodeScalars.split(separator: "/").map(String.init)
-            if own?.contains(namespace) == false, let start = Self.start(of: parts, through: wanted) {
+            if own?.contains(namespace) == false, canRead(namespace), let start = Self.start(of: parts, through: wanted)
+            {
                 found.insert(Array(start.joined(separator: "/").utf8))
             }
             return true
@@ -41,6 +42,7 @@ extension StoreReader {
             let space = RecordSpace(path: row.blob(0))
             let labels = space.labels
             guard let first = labels.first, first != root, own?.contains(space.namespace) == false else { return true }
+            guard canRead(space.namespace) else { return true }
             var start = Self.start(of: labels, through: wanted)
             if start == nil, Self.adapterLabels.contains(first) {
                 start = Self.start(of: Array(labels.dropFirst()), through: person).map { [first] + $0 }
@@ -68,7 +70,7 @@ extension StoreReader {
         ) { row in
             let path = row.blob(0)
             let quoted = Self.quotedStart(of: row.blob(1))
-            guard [path, quoted] != previous else { return true }
+            guard [path, quoted] != previous, canRead(RecordSpace(path: path).namespace) else { return true }
             previous = [path, quoted]
             let space = RecordSpace(RecordSpace(path: path).labels.dropLast())
             guard own?.contains(space.namespace) == false, let scope = Self.text(ofJSON: quoted) else { return true }

@@ -1,0 +1,37 @@
+/// The places outside a subtree whose names resemble its root, and which may therefore hold data of the same person.
+public struct SimilarPlaces: Sendable {
+    /// A longer list is cut, and `warning` says so.
+    private static let countMax = 100
+
+    public var namespaces: [String] = []
+    public var spaces: [RecordSpace] = []
+    /// The scopes of Pydantic AI's conversations, in roots that also hold those of other people.
+    public var scopes: [(root: RecordSpace, scope: String)] = []
+    public var warning: String?
+
+    init() {}
+
+    /// Finds the places that the reader may read.
+    private init(resembling root: String, _ reader: StoreReader) throws(StoreError) {
+        let namespaces = try reader.namespaces(resembling: root)
+        let spaces = try reader.spaces(resembling: root)
+        self.namespaces = Array(namespaces.prefix(Self.countMax))
+        self.spaces = Array(spaces.prefix(Self.countMax))
+        scopes = try reader.conversationScopes(resembling: root).filter { found in
+            !spaces.contains { found.root.labels.starts(with: $0.labels) }
+        }
+        guard max(namespaces.count, spaces.count) > Self.countMax else { return }
+        warning = "\(namespaces.count + spaces.count) places have a similar name, and only the first are listed."
+    }
+
+    /// Returns what neither an export nor an erasure of the namespace reaches. In a fleet, each shard lists its own.
+    public static func find(
+        resembling namespace: String, on operations: MemoryOperations, as caller: Caller
+    ) async throws(OperationError) -> Stamped<SimilarPlaces> {
+        try check(Validation.namespace(namespace))
+        try operations.fleetView.requireOnlyShard(caller)
+        return try await operations.query("similar names", caller) { (reader, _) throws(StoreError) in
+            try SimilarPlaces(resembling: namespace, reader)
+        }
+    }
+}
