@@ -33,6 +33,8 @@ struct CombinationsTests {
         for seed: UInt64 in [1, 242] { try await campaign.run(seed: seed) }
         for failure in campaign.failures { Issue.record("\(try await campaign.shrink(failure))") }
         #expect(!campaign.unexercised.contains("place"))
+        #expect(campaign.shortfall(below: CombinationCampaign.comparedPercentMin) == nil)
+        #expect(campaign.shortfall(below: 100) != nil)
     }
 
     @Test func `the properties of facts fail under the rules of feature level 13`() async throws {

@@ -27,6 +27,23 @@ public struct CombinationCampaign {
     /// How often each exemption was used, and the share of a fleet's answers that was compared.
     public var coverage: [String] { tally.lines }
 
+    /// The share of a fleet's answers that the seeds 1 to 500 compare, less a margin for other seeds.
+    static let comparedPercentMin = 80
+    /// Fewer seeds differ too much from that share.
+    private static let seedsForShareMin = 100
+    private var seedCount = 0
+
+    /// Says so if the exemptions have excused more answers than they did when that share was recorded.
+    public var shortfall: String? {
+        guard level == nil, seedCount >= Self.seedsForShareMin else { return nil }
+        return shortfall(below: Self.comparedPercentMin)
+    }
+
+    func shortfall(below percentMin: Int) -> String? {
+        guard let percent = tally.comparedPercent, percent < percentMin else { return nil }
+        return "only \(percent) % of the answers were compared, and at least \(percentMin) % must be"
+    }
+
     private func newRun() async throws -> Run {
         try await SingleStore.level.withValue(level ?? SingleStore.level.get()) { try await Run(on: store) }
     }
@@ -45,6 +62,7 @@ public struct CombinationCampaign {
 
     /// Runs one sequence up to its first violation.
     public mutating func run(seed: UInt64) async throws {
+        seedCount += 1
         let run = try await newRun()
         defer { unexercised.subtract(run.exercised) }
         do {

@@ -18,10 +18,13 @@ final class Tally: Sendable {
         current.get()?.answers.withLock { $0 = ($0.all + 1, $0.compared + (isCompared ? 1 : 0)) }
     }
 
+    /// The share of a fleet's answers that was compared, or nil if there were none.
+    var comparedPercent: Int? { answers.withLock { $0.all > 0 ? 100 * $0.compared / $0.all : nil } }
+
     var lines: [String] {
         let used = uses.withLock { $0 }.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
         let (all, compared) = answers.withLock { $0 }
-        let share = "compared with one store: \(compared) of \(all) answers (\(100 * compared / max(1, all)) %)"
-        return ["exemptions used: " + used.joined(separator: ", ")] + (all > 0 ? [share] : [])
+        let share = comparedPercent.map { "compared with one store: \(compared) of \(all) answers (\($0) %)" }
+        return ["exemptions used: " + used.joined(separator: ", "), share].compactMap(\.self)
     }
 }

@@ -42,8 +42,10 @@ final class FleetStore: StoreUnderTest {
     private var reference: SingleStore?
     private var comparison = Comparison()
     private let draws = Draws()
+    private let startNanoseconds: Int64
 
     init(options: OperationOptions) throws {
+        startNanoseconds = options.clockNanoseconds()
         // `FleetDifferences` describes only the newest level.
         if SingleStore.level.get() == FeatureLevel.max {
             reference = try SingleStore(options: draws.options(options, for: "reference"))
@@ -129,9 +131,11 @@ final class FleetStore: StoreUnderTest {
         }
     }
 
-    /// A row that is created as it is imported has only the id of a purged memory, and none of its data.
+    /// A row that was made up during the run has only the id of a purged memory, and none of its data.
     private func isNewRow(_ request: Request) -> Bool {
-        ["memories", "archived"].flatMap(request.arguments.list).allSatisfy { $0["created_at"] == $0["updated_at"] }
+        ["memories", "archived"].flatMap(request.arguments.list).allSatisfy {
+            Timestamp.parse($0.string("created_at")) ?? .min >= startNanoseconds
+        }
     }
 
     /// After a move, an import may refuse an alias whose memory is gone (fleet-routing.md).

@@ -33,6 +33,7 @@ struct CombinationsCommand: AsyncParsableCommand {
         for line in campaign.coverage { print(line) }
         print("without a result or a visible effect: \(campaign.unexercised.sorted().joined(separator: ", "))")
         print("\(all.count) seeds, \(campaign.failures.count) kinds of failure")
-        if !campaign.failures.isEmpty { throw ExitCode(1) }
+        if let shortfall = campaign.shortfall { print(shortfall) }
+        if !campaign.failures.isEmpty || campaign.shortfall != nil { throw ExitCode(1) }
     }
 }
