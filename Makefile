@@ -31,7 +31,8 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev libzstd-dev
 checked = $(or $(shell scripts/lint-files $(1)),$(error scripts/lint-files found no $(1) files))
 # Python that imports packages of the virtual environment, and Python tests without type annotations.
 WITH_PACKAGES := Tests/Integration/SignIn/% bench/postgres/% Tests/Integration/Fleet/% examples/%
-UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/%
+UNTYPED := Tests/Integration/Runners/% Tests/Integration/Manual/% Tests/Integration/Comparison/% \
+    Tests/Integration/CommandLine/members.py
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme

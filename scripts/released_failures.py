@@ -1,10 +1,11 @@
-"""The client tests of each release that fail today, with the words of CHANGELOG.md that announce the change.
+"""What fails or differs today from each release, with the words of CHANGELOG.md that announce the change.
 
 For 0.4.0 and later, only the correction of a wrong result may be added.
 """
 
 SHORT_IDS = "a prefix of an id needs 6 characters instead of 8. A shorter one that matches raises `InvalidRequest`"
 
+# The client tests that fail.
 EXPECTED: dict[str, dict[str, str]] = {
     "0.3.0": {
         **{
@@ -17,5 +18,24 @@ EXPECTED: dict[str, dict[str, str]] = {
         "arguments.test.js::a wrong argument is refused before any request":
             "Metadata that was read can be written back",
         "arguments.test.js::a wrong option or a short id reaches nobody else's data": SHORT_IDS,
+    },
+}
+
+# The differences of `scripts/test-release --compare`, as regular expressions for their names.
+DIFFERENCES: dict[str, dict[str, list[str]]] = {
+    "0.6.0": {
+        "`mneme mine` updates a colleague's note with a `write` key": [
+            r"team, bob, importing.md: mneme mine docs -n shop --prune: (exit code|output|rows|requests)"],
+        "`mneme mine` writes nothing if no note has changed": [
+            r"alone, ada, importing.md: mneme mine handbook -n shop/handbook: (rows|requests)",
+            r"team, .*: mneme mine handbook -n shop/handbook: .*"],
+        "`mneme mine` reads a subfolder that you name": [r".*: mneme mine notes -n shop/notes: .*"],
+        "`mneme list` and `mneme search` send one request for a page": [r".*: mneme (list|search)\b.*: requests"],
+        "`mneme export --namespace` names the similar places that it omits": [
+            r".*: mneme export .*(-n|--namespace) .*: requests",
+            r"alone, .*: mneme export .*(-n|--namespace) .*: (error )?output"],
+        "so a member can import her personal export": [
+            r"team, .*: mneme import ~/personal.json: .*",
+            r"team, .*: tool recall .*checkout page.*: (exit code|output)"],
     },
 }

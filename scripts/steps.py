@@ -186,11 +186,15 @@ STEPS = [
     Step(
         "python-threads", "scripts/python-environment && MNEME_EXECUTABLE=.build/release/mneme "
         ".build/python/bin/pytest --quiet clients/python/tests/long_threads.py", Load.EXCLUSIVE, requires=HISTORY),
+    Step("python-oldest", f"MNEME_EXECUTABLE={MNEME} scripts/test-oldest-python", requires=MICROMAMBA),
     *(
         Step(
             f"clients-{release}", f"MNEME_EXECUTABLE=.build/release/mneme scripts/test-release {release}",
             requires=HISTORY, reads=Reads.MANUAL)
         for release in RELEASE_COMMITS),
+    Step(
+        "comparison", f"MNEME_EXECUTABLE={MNEME} scripts/test-release --compare", builds=RELEASES, requires=HISTORY,
+        reads=Reads.MANUAL),
     # Checks that `docs/openapi.json` is valid, and that a client generated from it works.
     recipe("try-openapi", f"scripts/try-openapi {MNEME}", packages=VENV, reads=Reads.MANUAL),
     # Checks every query of the dashboard, and that the alerts fire when two nodes die, with Prometheus.

@@ -29,10 +29,12 @@ SCRIPTS = {
     "python-arguments": (
         "release", "scripts/python-environment client && .build/python-client/bin/pytest --quiet " + ARGUMENTS_FILE),
     "released-clients": ("push", "scripts/test-release --quick"),
+    "comparison": ("push", "scripts/test-release --compare"),
     "demo": ("commit", '"$MNEME_EXECUTABLE" demo'),
     "test-runners": ("commit", "cd Tests/Integration/Runners && python3 -m unittest *.py"),
     "openapi": ("commit", 'python3 Tests/Integration/ExternalTools/openapi.py "$MNEME_EXECUTABLE"'),
     "command-line": ("push", 'Tests/Integration/CommandLine/run "$MNEME_EXECUTABLE"'),
+    "members": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/CommandLine/members.py'),
     "mcp-session": ("push", 'python3 Tests/Integration/MCPSession/session.py "$MNEME_EXECUTABLE" plain'),
     "metrics": (
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),

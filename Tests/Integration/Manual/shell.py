@@ -1,8 +1,13 @@
 """Finds the commands of a page of the manual, and runs them as a reader's shell would."""
 
+import contextlib
+import os
 import re
+import select
 import subprocess
 
+# The limit for one command.
+SECONDS = 300
 SHORT_ID = r"\b[0-9a-f]{8}\b"
 ID = SHORT_ID + r"(?:-[0-9a-f-]{27})?"
 
@@ -27,6 +32,22 @@ def script_commands(block):
     return list(filter(None, commands))
 
 
+def run_on_terminal(words, environment, typed):
+    ours, theirs = os.openpty()
+    os.write(ours, typed.encode())
+    child = subprocess.Popen(["setsid", "--ctty", *words], env=environment, stdin=theirs, stdout=theirs, stderr=theirs)
+    os.close(theirs)
+    output = b""
+    # Reading fails once no process has the terminal open.
+    with contextlib.suppress(OSError):
+        while select.select([ours], [], [], SECONDS)[0]:
+            output += os.read(ours, 1 << 16)
+    os.close(ours)
+    # A slow command shows its progress, and then erases it.
+    text = re.sub(r"[^\n]*\r\x1b\[K", "", output.decode().replace("\r\n", "\n"))
+    return subprocess.CompletedProcess(words, child.wait(SECONDS), text, "")
+
+
 class Shell:
     """Keeps its directory, variables and functions from one command to the next."""
 
@@ -44,13 +65,8 @@ class Shell:
             f"(export -p; declare -f; echo cd $PWD) > {self.state}")
         words = ["bash", "-c", script]
         if on_terminal:
-            words = ["script", "--quiet", "--return", "--command", script, "/dev/null"]
-        result = subprocess.run(
-            words, env=self.environment | {"SHELL": "/bin/bash"}, input=typed, capture_output=True, text=True,
-            timeout=300)
-        # A slow command shows its progress and then erases it. Text mode has turned the carriage return into a newline.
-        result.stdout = re.sub(r".*\n\x1b\[K", "", result.stdout)
-        return result
+            return run_on_terminal(words, self.environment, typed)
+        return subprocess.run(words, env=self.environment, input=typed, capture_output=True, text=True, timeout=SECONDS)
 
     def match_ids(self, shown, output):
         """Pairs the new ids that the page shows with those that the command has printed."""

@@ -1,0 +1,240 @@
+"""Runs commands as the ordinary members of a team, and on files as people keep them. MNEME names the executable."""
+
+import json
+import os
+import re
+import sys
+import unittest
+import uuid
+from pathlib import Path
+
+sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("", "Manual", "Comparison")]
+from processes import MNEME, Node, Sandbox, request  # noqa: E402
+from workspace import Author, write  # noqa: E402
+
+
+class Team(unittest.TestCase):
+    """One node with keys. Ada and Bob may write in `shop` and below."""
+
+    def setUp(self):
+        self.sandbox = Sandbox()
+        self.addCleanup(self.sandbox.close)
+        self.node = Node(self.sandbox)
+        programs = self.sandbox.home / "bin"
+        programs.mkdir()
+        (programs / "mneme").symlink_to(os.path.abspath(MNEME))
+        self.environment = {"PATH": f"{programs}:{os.environ['PATH']}", "MNEME_ENDPOINTS": self.node.endpoint}
+        self.sandbox.environment["MNEME_ENDPOINTS"] = self.node.endpoint
+        self.key = self.sandbox.run("keys", "create", "--agent=lead", "--may=admin", attempts=20)
+        self.sandbox.environment["MNEME_API_KEY"] = self.key
+        self.ada = self.member("ada")
+
+    def member(self, name, *limits, **options):
+        key = self.sandbox.run("keys", "create", f"--agent={name}", "--may=write", "--in=shop/**", *limits)
+        return Author(name, self.sandbox.home / name, self.environment | {"MNEME_API_KEY": key}, **options)
+
+    def call(self, method, path, body=None):
+        status, text = request(self.node.port, method, path, body, {"X-API-Key": self.key})
+        self.assertLess(status, 300, text)
+        return json.loads(text)
+
+    def rows(self, table="memories"):
+        return self.call("GET", "/api/v1/export")[table]
+
+    def titles(self):
+        return sorted(row["title"] for row in self.rows())
+
+    def output(self, author, command, status=0):
+        result = author.shell.run(command, on_terminal=False)
+        self.assertEqual(result.returncode, status, result.stdout + result.stderr)
+        return result.stdout + result.stderr
+
+
+class Notes(Team):
+    def require_approval(self):
+        self.call("POST", "/api/v1/namespaces", {"namespace": "shop", "governance": {"write": "approve"}})
+
+    def test_a_colleague_updates_a_note(self):
+        self.ada.prepare("mneme mine docs -n shop")
+        bob = self.member("bob")
+        write(bob.clone, {"docs/billing.md": "# Billing\n\nInvoices leave on Fridays.\n"})
+        said = bob.prepare("mneme mine docs -n shop")
+        self.assertIn("0 new, 1 updated, 2 unchanged", said)
+        self.assertIn("`mneme history` has that text", said)
+        [note] = [row for row in self.rows() if row["title"] == "Billing"]
+        self.assertIn("Fridays", note["content"])
+        self.assertEqual((note["metadata"]["agent_id"], note["metadata"]["updated_by"]), ("ada", "bob"))
+        self.assertIn("first of each month", bob.prepare(f"mneme history {note['id']}"))
+        self.assertIn("0 new, 0 updated, 3 unchanged", bob.prepare("mneme mine docs -n shop"))
+
+    def test_an_unchanged_folder_writes_nothing(self):
+        self.ada.prepare("mneme mine docs -n shop; cd; rm -r ada/shop")
+        self.require_approval()
+        before = self.call("GET", "/api/v1/memories?versions=true")
+        self.assertIn("3 unchanged", self.member("bob").prepare("mneme mine docs -n shop"))
+        self.assertEqual(self.rows("pending"), [])
+        self.assertEqual(self.call("GET", "/api/v1/memories?versions=true"), before)
+
+    def test_a_changed_note_waits_for_approval(self):
+        self.ada.prepare("mneme mine docs -n shop")
+        self.require_approval()
+        bob = self.member("bob")
+        write(bob.clone, {"docs/billing.md": "# Billing\n\nInvoices leave on Fridays.\n"})
+        said = self.output(bob, "mneme mine docs -n shop", status=1)
+        self.assertIn("waits for approval", said)
+        self.assertNotIn("replaced", said)
+        self.assertEqual(len(self.rows("pending")), 1)
+
+    def test_a_folded_title_is_read_and_a_list_is_named(self):
+        write(self.ada.clone, {
+            "new/a.md": "---\ntitle: >-\n  Why we left\n  the monolith\n---\nText\n",
+            "new/b.md": "---\ntitle:\n  - one\n---\n# Heading\n"})
+        self.assertRegex(self.output(self.ada, "mneme mine new -n shop"), "warning: new/b.md .*`title`")
+        self.assertEqual(self.titles(), ["Heading", "Why we left the monolith"])
+
+
+class IgnoredFiles(Team):
+    def mined(self, command, prefix=""):
+        plan = json.loads(self.ada.prepare(f"{prefix} mneme mine {command} --dry-run --json"))
+        return sorted(row["title"] for row in plan["memories"])
+
+    def test_a_folder_whose_new_files_are_ignored_is_chosen(self):
+        write(self.ada.clone, {"notes/a.md": "a", "notes/deep/b.md": "b"})
+        for rules in "notes/", "notes/*\n!notes/.gitkeep", "/notes/**":
+            write(self.ada.clone, {".gitignore": rules})
+            self.assertEqual(self.mined("notes"), ["a", "b"], rules)
+            self.assertNotIn("a", self.mined("."), rules)
+
+    def test_a_list_of_allowed_files_chooses_no_folder(self):
+        write(self.ada.clone, {".gitignore": "*\n!*/\n!*.md\nb.md\n", "notes/a.md": "a", "notes/b.md": "b"})
+        self.assertEqual(self.mined("notes"), ["a"])
+
+    def test_no_program_of_the_repository_runs(self):
+        # The index has an ignore file that only a fetch could provide.
+        self.ada.prepare("""
+            git update-index --add --cacheinfo 100644,1234567890123456789012345678901234567890,docs/.gitignore
+            git update-index --skip-worktree docs/.gitignore
+            git config remote.origin.promisor true
+            git config core.sshCommand 'touch ~/ran; false'
+            git config core.fsmonitor 'touch ~/ran; false'""")
+        self.assertEqual(len(self.mined("docs")), 3)
+        self.assertFalse((self.ada.home / "ran").exists())
+
+    def test_the_repository_of_another_user_keeps_its_ignore_files(self):
+        self.ada.prepare("git rm -rq .gitignore docs handbook; git worktree add -q ../linked")
+        files = {"docs/.gitignore": "b.md", "docs/a.md": "a", "docs/b.md": "b", "c.md": "c"}
+        write(self.ada.clone, files | {".git/info/exclude": "c.md"})
+        (self.ada.clone / "d.md").symlink_to("docs/b.md")
+        other_owner = "GIT_TEST_ASSUME_DIFFERENT_OWNER=1"
+        self.assertEqual(self.mined(".", other_owner), ["a"])
+        write(self.ada.clone, {".gitignore": "*.pyc"})
+        self.assertEqual(self.mined(".", other_owner), ["a"])
+        self.assertEqual(self.mined("docs", other_owner), ["a"])
+        write(self.ada.clone.parent / "linked", {"c.md": "c"})
+        self.assertNotIn("c", self.mined("../linked", other_owner))
+
+    def test_without_git_an_ignore_file_at_any_depth_is_an_error(self):
+        self.ada.prepare("git rm -q .gitignore; mkdir ~/bin; ln -s $(type -p mneme env) ~/bin")
+        self.assertEqual(len(self.mined("docs", "PATH=~/bin")), 3)
+        write(self.ada.clone, {"docs/deep/.gitignore": "b.md", "docs/deep/b.md": "b"})
+        self.assertIn("--include-ignored", self.output(self.ada, "PATH=~/bin mneme mine . --dry-run", status=1))
+
+
+class Lists(Team):
+    def request_count(self):
+        metrics = request(self.node.port, "GET", "/metrics", None, {"X-API-Key": self.key})[1]
+        return sum(map(int, re.findall(r'(?m)^mneme_http_requests_total\{route="GET /api.* (\d+)$', metrics)))
+
+    def test_one_request_gets_the_corrections_of_a_page(self):
+        # A page of more than 2 MiB is streamed.
+        rows = [{"title": f"t{n}", "content": f"port {n} " + "x " * 30_000, "namespace": "shop"} for n in range(40)]
+        for row in rows:
+            old = self.call("POST", "/api/v1/memories", row)["id"]
+        middle = self.call("POST", f"/api/v2/memories/{old}/correct", {"content": "port 41"})["id"]
+        new = self.call("POST", f"/api/v2/memories/{middle}/correct", {"content": "port 42"})["id"]
+        bob = self.member("bob", "--requests-per-second=5")
+        for command in "list -n shop", "list -n shop --limit 50", "search port -n shop --limit 50":
+            before = self.request_count()
+            said = self.output(bob, f"mneme {command} > /dev/null")
+            self.assertEqual(self.request_count() - before, 1)
+            self.assertEqual(
+                sorted(re.findall(r"note: (\w+) is outdated: corrected by (\w+)", said)),
+                sorted([(old[:8], new[:8]), (middle[:8], new[:8])]))
+
+
+class Imports(Team):
+    def personal_export(self):
+        """Ann works in a fork. She has corrected a fact, and a program without a name has edited another."""
+        environment = {"PATH": self.environment["PATH"], "MNEME_CONNECTION": "personal"}
+        ann = Author("ann", self.sandbox.home / "fork", environment, remote="git@example.com:ann/shop.git")
+        return ann.prepare("""
+            trap "mneme personal stop > /dev/null" EXIT
+            {
+                mneme correct $(mneme remember "The fork is red" --json | jq -r .id) "The fork is blue"
+                mneme update $(mneme remember "The fork is slow" --json | jq -r .id) -c "The fork is fast"
+                mneme forget $(mneme remember "The fork is old" --json | jq -r .id)
+                socket=$(mneme start)
+                curl -sf --unix-socket ${socket#unix:} localhost/api/v2/remember \\
+                    --json '{"content": "The fork is new", "namespace": "shop"}'
+            } >&2
+            mneme export""")
+
+    def test_a_personal_export_joins_the_project_of_the_team(self):
+        self.ada.prepare("mneme remember 'We deploy on Tuesdays'")
+        [project] = self.rows("records")
+        bob = self.member("bob")
+        write(bob.clone, {"export.json": self.personal_export()})
+        self.assertIn("imported 4 memories and 1 links, 0 errors", bob.prepare("mneme import export.json"))
+        self.assertIn("unchanged 4", bob.prepare("mneme import export.json --on-conflict replace"))
+        self.assertEqual(self.rows("records"), [project])
+        imported = [row["metadata"] for row in self.rows() + self.rows("archived") if "fork" in row["content"]]
+        self.assertEqual([{row["agent_id"], row.get("updated_by", "bob")} for row in imported], [{"bob"}] * 5)
+        self.assertIn("Tuesdays", self.ada.prepare("""tool recall '{"query": "when do we deploy"}'"""))
+
+    def test_a_store_without_the_project_gets_its_record(self):
+        write(self.ada.clone, {"export.json": self.personal_export()})
+        self.assertIn("records: created 1", self.output(self.ada, "mneme import export.json || true"))
+
+    def test_the_name_of_another_person_is_still_refused(self):
+        row = {"content": "I am Bob", "namespace": "shop", "metadata": {"agent_id": "bob"}}
+        self.assertIn("not to 'bob'", self.output(self.ada, f"echo '{json.dumps(row)}' | mneme import -", status=1))
+
+    def test_old_rows_are_doubtful_only_once_a_purge_has_left_the_audit_log(self):
+        def trim():
+            rows = [{"title": str(uuid.uuid4()), "content": "text", "namespace": "shop"} for _ in range(1000)]
+            for _ in range(2):
+                self.call("POST", "/api/v1/memories/bulk", [row | {"content": str(uuid.uuid4())} for row in rows])
+
+        self.sandbox.run("retention", "--stream-changes=1000", "--namespace-changes=100")
+        command = """echo '{"content": "%s", "date": "2024-03-09"}' | mneme import - -n shop/new --skip-removed"""
+        trim()
+        self.assertNotIn("audit log", self.output(self.ada, command % "first"))
+        self.ada.prepare("mneme forget $(mneme remember secret --json | jq -r .id); mneme archive purge")
+        trim()
+        self.assertIn("may have been purged", self.output(self.ada, command % "second", status=1))
+
+    def test_an_export_names_the_records_that_it_omits(self):
+        self.ada.prepare("mneme remember -n shop/ann 'Ann drinks tea'; mneme remember -n shop/Ann 'Ann eats cake'")
+        self.sandbox.run("records", "put", "langgraph/store/shop/ann", "drink", '"tea"')
+        result = self.sandbox.attempt("export", "-n", "shop/ann")
+        self.assertEqual(json.loads(result.stdout)["count"], 1)
+        commands = re.findall(r"not exported: .* run: mneme (.*)", result.stderr)
+        self.assertEqual(commands, ["export --namespace=shop/Ann", "export --namespace=langgraph/store/shop/ann"])
+        self.assertEqual(json.loads(self.sandbox.run(*commands[1].split()))["records"][0]["key"], "drink")
+        said = self.output(self.ada, "mneme export -n shop/ann > /dev/null")
+        self.assertIn("shop/Ann", said)
+        self.assertNotIn("langgraph", said)
+
+
+class KeyFiles(Team):
+    def test_commands_read_a_key_file_as_a_node_does(self):
+        for encoding in "utf-8", "utf-16-le", "utf-16-be", "utf-32-le":
+            (self.ada.home / "key").write_text(f"\ufeff{self.key}\r\n", encoding)
+            self.ada.prepare("""
+                MNEME_API_KEY= MNEME_API_KEY_FILE=~/key mneme keys list
+                mneme connection add work --endpoints $MNEME_ENDPOINTS --api-key-file ~/key
+                MNEME_API_KEY= mneme keys list --connection work""")
+
+
+if __name__ == "__main__":
+    unittest.main()
