@@ -25,15 +25,18 @@ EXPECTED: dict[str, dict[str, str]] = {
 DIFFERENCES: dict[str, dict[str, list[str]]] = {
     "0.6.0": {
         "`mneme mine` updates a colleague's note with a `write` key": [
-            r"team, bob, importing.md: mneme mine docs -n shop --prune: (exit code|output|rows|requests)"],
+            r"team, bob, importing.md: mneme mine docs -n shop --prune: (exit code|output|rows|requests)",
+            r"team, bob, importing.md: mneme mine docs -n shop --prune --dry-run: output"],
         "`mneme mine` writes nothing if no note has changed": [
             r"alone, ada, importing.md: mneme mine handbook -n shop/handbook: (rows|requests)",
-            r"team, .*: mneme mine handbook -n shop/handbook: .*"],
+            r"team, .*: mneme mine handbook -n shop/handbook: (exit code|(error )?output|rows|requests)"],
         "`mneme mine` reads a subfolder that you name": [r".*: mneme mine notes -n shop/notes: .*"],
         "`mneme list` and `mneme search` send one request for a page": [r".*: mneme (list|search)\b.*: requests"],
         "`mneme export --namespace` names the similar places that it omits": [
             r".*: mneme export .*(-n|--namespace) .*: requests",
             r"alone, .*: mneme export .*(-n|--namespace) .*: (error )?output"],
+        "`mneme import` reports the rows that its key may not import": [
+            r"team, .*: mneme import (memories|export).json: ((error )?output|requests)"],
         "so a member can import her personal export": [
             r"team, .*: mneme import ~/personal.json: .*",
             r"team, .*: tool recall .*checkout page.*: (exit code|output)"],

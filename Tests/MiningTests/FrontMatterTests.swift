@@ -16,6 +16,9 @@ struct FrontMatterTests {
         (#"title: "Caf\xE9 \u65E5\"# + "\n" + #"  \ \"two\"" # comment"#, "Café 日 \"two\""),
         ("title: ! 'Plan: one'", "Plan: one"),
         ("title: &id001 Plan", "Plan"),
+        ("title: Why we left\n  - part two", "Why we left - part two"),
+        (#""title": "C:\new\temp""#, #"C:\new\temp"#),
+        ("title: ! Important", "! Important"),
         ("author:\n  title: Dr\ntags:\n- a: b\nTitle: Plan\ntitle: Other", "Plan"),
         ("title: Plan\n  # comment", "Plan"),
         ("title: Plan\n  date: 2024-03-09", "Plan"),
@@ -37,7 +40,7 @@ struct FrontMatterTests {
         #expect(fields(text).isUnreadable("title"))
     }
 
-    @Test(arguments: ["title:", "title: ''", "title: >-", "other: Plan"])
+    @Test(arguments: ["title:", "title: ''", "title: >-", "title: null", "other: Plan"])
     func `an empty title is absent`(text: String) {
         #expect(fields(text)["title"] == nil)
         #expect(!fields(text).isUnreadable("title"))

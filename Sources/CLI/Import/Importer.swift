@@ -149,9 +149,11 @@ public struct Importer: Sendable {
     /// The encoded rows of one request.
     private struct Batch {
         var shard: String?
-        var rowCount = 0
+        var values: [JSONValue] = []
         /// The rows as JSON, separated by commas.
         var rows: [UInt8] = []
+
+        var rowCount: Int { values.count }
     }
 
     /// Splits rows into batches of at most `bytesMax` bytes. A larger row gets a batch of its own.
@@ -166,7 +168,7 @@ public struct Importer: Sendable {
             }
             if current.rowCount > 0 { current.rows.append(UInt8(ascii: ",")) }
             current.rows += bytes
-            current.rowCount += 1
+            current.values.append(row)
         }
         return current.rowCount == 0 ? batches : batches + [current]
     }
@@ -192,6 +194,22 @@ public struct Importer: Sendable {
         return waiting.contains { $0["supersedes"] != nil || $0["archive_reason"] != nil } ? 5 : nil
     }
 
+    /// Continues after a refused batch. One forbidden space refuses all records, so each space is then sent alone.
+    private func sendAllowedRows(
+        of batch: Batch, _ table: ImportTable, version: Int?, key: String, _ refusal: HTTPResponse,
+        _ report: inout Report
+    ) async throws(ToolError) {
+        let spaces = Dictionary(grouping: table == .records ? batch.values : []) { $0["space"]?.text ?? "" }
+        guard spaces.count > 1 else {
+            return report.add(error: "\(batch.values.count) of \(table.rawValue): \(ErrorText.message(of: refusal))")
+        }
+        for (number, space) in spaces.sorted(by: { $0.key < $1.key }).enumerated() {
+            for part in Self.batches(space.value, for: batch.shard) {
+                _ = try await send(table, part, version: version, key: "\(key)-\(number)", &report)
+            }
+        }
+    }
+
     /// Sends one batch and adds its result to `report`.
     /// - Returns: The id of each memory that was merged, with the id that it was merged into.
     private func send(
@@ -210,6 +228,11 @@ public struct Importer: Sendable {
             result = try await sendWithinLimits(request)
         } catch {
             throw ToolError("the import stopped at a batch of \(table.rawValue): \(error); run it again to continue")
+        }
+        // A key that may not write at all has been refused with the memories.
+        if result.response.status == 403, table != .memories {
+            try await sendAllowedRows(of: batch, table, version: version, key: key, result.response, &report)
+            return []
         }
         guard result.response.status == 200 else {
             throw ToolError(

@@ -31,7 +31,7 @@ package struct MineSummary {
     var ignoredButStored: [String] = []
     /// The paths of the notes that replace a different text from another checkout.
     var otherCheckouts: [String] = []
-    /// False if only the history has one of those texts.
+    /// False if only the history may have one of those texts.
     var archivesOtherCheckouts = true
     /// The archived parts that have `ClientText`.
     var replaced = 0

@@ -43,7 +43,6 @@ extension Miner {
             let isForeign = isChanged && location.map { noteIDs.isFromAnotherCheckout(old, than: $0) } == true
             let imported = isForeign ? try await replace(memory, with: fields) : nil
             let updated = if let imported { imported } else { try await store.update(old.id, fields) }
-            if isForeign, imported == nil { summary.archivesOtherCheckouts = false }
             summary.updated += 1
             return MinedNamespace.Stored(updated)
         } catch  where error is ErrorResponse || error is ToolError {
@@ -56,11 +55,15 @@ extension Miner {
     /// - Returns: nil if the import is refused. It needs `admin` for another author's memory, and cannot wait for
     ///   approval, unlike an update.
     private func replace(_ memory: JSONValue, with fields: JSONValue) async throws -> JSONValue? {
+        let author = memory["metadata"]?.string("agent_id") ?? ""
+        if unimportableAuthors.contains(author) { return nil }
         let changes = fields.adding("updated_at", .string(Now.text)).objectValue?.members ?? []
         let row = changes.reduce(memory) { $0.adding($1.key, $1.value) }
         let store = try await connected().store
         let importer = Importer(store.endpoints, onConflict: "replace", options: store.options)
-        return try await importer.run(export: ["memories": [row]]).memories == 1 ? row : nil
+        if try await importer.run(export: ["memories": [row]]).memories == 1 { return row }
+        unimportableAuthors.insert(author)
+        return nil
     }
 
     /// Returns the number of archived memories, which is 0 or 1.

@@ -31,6 +31,8 @@ package final class Miner {
     private var batch: [(memory: JSONValue, messages: Int)] = []
     /// The memories whose text the node has refused.
     var refusedIDs = Set<String>()
+    /// The authors of the memories that this run could not replace by an import.
+    var unimportableAuthors = Set<String>()
     /// Nil unless a hook started this run.
     var deliveries: DeliveryLog?
     /// The fields that new parts take from those that they replace.
@@ -74,6 +76,9 @@ package final class Miner {
         }
         if options.onlyCleans { namespaces.values.forEach(reportUncleaned) }
         summary.refused = refusedIDs.count
+        // A dry run cannot tell what a key may import.
+        let mayBeRefused = options.isDryRun && connection?.store.options.apiKey != nil
+        summary.archivesOtherCheckouts = unimportableAuthors.isEmpty && !mayBeRefused
         return summary
     }
 

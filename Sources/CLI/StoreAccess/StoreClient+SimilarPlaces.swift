@@ -1,5 +1,4 @@
 import Client
-import ClusterTools
 import JSON
 
 /// Says what an export of one namespace omits.
@@ -20,16 +19,15 @@ extension StoreClient {
     }
 
     private static func warnings(about places: JSONValue) -> [String] {
-        func warning(_ kind: String, _ name: String) -> String {
-            "not exported: \(kind) \(name), under a similar name. If that is the same person, run: "
-                + "mneme export --namespace=\(name.shellWord)"
-        }
-        let namespaces = places.texts("namespaces").map { warning("the namespace", $0) }
-        let spaces = places.texts("spaces").map { warning("the records in", $0) }
         let scopes = places.rows("scopes").map {
-            "not exported: the Pydantic AI conversations with the scope '\($0.string("scope"))' in "
-                + "\($0.string("root")). If that is the same person, read them with ConversationStore"
+            "the Pydantic AI conversations with the scope '\($0.string("scope"))' in \($0.string("root"))"
         }
-        return namespaces + spaces + scopes + [places["warning"]?.stringValue].compactMap(\.self)
+        let names =
+            places.texts("namespaces").map { "the namespace " + $0 }
+            + places.texts("spaces").map { "the records in " + $0 }
+        let warnings = (names + scopes).map {
+            "not exported: \($0), under a similar name, which may be the same person"
+        }
+        return warnings + [places["warning"]?.stringValue].compactMap(\.self)
     }
 }

@@ -72,7 +72,7 @@ enum KeyFile {
     /// Returns the API key in a file.
     static func key(_ path: String) throws -> String {
         do { return try APIKeyFile.read(path) } catch {
-            throw ToolError("cannot read \(path): \(error.localizedDescription)")
+            throw ToolError("cannot read \(path): \(error)")
         }
     }
 

@@ -56,7 +56,7 @@ struct FederationFlags: ParsableArguments {
         guard let quorumApiKeyFile else { return nil }
         let key: String
         do { key = try APIKeyFile.read(quorumApiKeyFile) } catch {
-            throw ServeFailure(message: "read --quorum-api-key-file \(quorumApiKeyFile): \(error.localizedDescription)")
+            throw ServeFailure(message: "read --quorum-api-key-file \(quorumApiKeyFile): \(error)")
         }
         guard !key.isEmpty, key.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
             throw ServeFailure(message: "--quorum-api-key-file \(quorumApiKeyFile) must hold one key in visible ASCII")

@@ -42,9 +42,9 @@ struct SearchCommand: AsyncParsableCommand {
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let cluster = try await client.memoryClient()
-        let page = try await read.page(filter, isJSON: client.json) {
-            try await cluster.search(query, $0, consistency: read.consistency)
-        }.cut("results", to: limit, beyondPage: "narrow the search")
+        filter.wantsSuccessors = read.marksCorrections && !client.json
+        let page = try await cluster.search(query, filter, consistency: read.consistency)
+            .cut("results", to: limit, beyondPage: "narrow the search")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             var document = JSONObject()
@@ -171,9 +171,9 @@ struct ListCommand: AsyncParsableCommand {
         filter.metadata = metadata.filter
         filter.acceptsPartial = fleet.partial
         let cluster = try await client.memoryClient()
-        let page = try await read.page(filter, isJSON: client.json) {
-            try await cluster.list($0, consistency: read.consistency)
-        }.cut("memories", to: limit, beyondPage: "continue with --offset")
+        filter.wantsSuccessors = read.marksCorrections && !client.json
+        let page = try await cluster.list(filter, consistency: read.consistency)
+            .cut("memories", to: limit, beyondPage: "continue with --offset")
         MemoryOutput.warnOfMissingShards(in: .object(page.document))
         if client.json {
             print(page.document.text)
@@ -212,18 +212,6 @@ struct PartialArgument: ParsableArguments {
 extension ReadArguments {
     /// An older node needs further reads for that, and those need a leader, which a weaker consistency does not.
     var marksCorrections: Bool { consistency == .linearizable }
-
-    /// Reads a page, with the corrections of its memories if `RecalledText.printList` will show them.
-    fileprivate func page(
-        _ filter: MemoryFilter, isJSON: Bool, read: (MemoryFilter) async throws -> MemoryPage
-    ) async throws -> MemoryPage {
-        var asked = filter
-        asked.wantsSuccessors = marksCorrections && !isJSON
-        let page = try await read(asked)
-        // An older node's warning names a parameter that the user has not given.
-        let isIgnored = asked.wantsSuccessors && page.document["superseded_by"] == nil
-        return isIgnored && page.document["warning"] != nil ? try await read(filter) : page
-    }
 }
 
 extension MemoryPage {
@@ -248,7 +236,10 @@ extension MemoryPage {
     }
 
     fileprivate func printHint() {
-        MemoryOutput.warn(document["warning"]?.stringValue)
+        // An older node warns of a parameter that the user has not given.
+        let ignored = /\s?ignored 'successors'; valid fields of the query: \w+(?:, \w+)*/
+        let warning = document["warning"]?.stringValue?.replacing(ignored, with: "")
+        if warning?.isEmpty == false { MemoryOutput.warn(warning) }
         if missingShards.isEmpty, let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }
 }

@@ -3,6 +3,12 @@ import Synchronization
 
 /// Reads a key or token from a file that another program replaces.
 package enum APIKeyFile {
+    /// The system's reason why a file cannot be read.
+    package struct Failure: Error, CustomStringConvertible {
+        var code: Int32
+        package var description: String { String(cString: strerror(code)) }
+    }
+
     private static let bytesMax = 65_536
     private static let lastKeys = Mutex([String: String]())
 
@@ -13,7 +19,7 @@ package enum APIKeyFile {
             let key = try read(path)
             if !key.isEmpty { lastKeys.withLock { $0[path] = key } }
         } catch {
-            problem = error.localizedDescription
+            problem = error.description
         }
         if let key = lastKeys.withLock({ $0[path] }) { return key }
         // The path is not quoted, because it may be a key that was put into the wrong variable.
@@ -21,10 +27,13 @@ package enum APIKeyFile {
     }
 
     /// Returns a key file's text, without whitespace around it. Nodes and commands read all key files with this.
-    package static func read(_ path: String) throws -> String {
-        let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-        let data = try file.read(upToCount: bytesMax) ?? Data()
-        try file.close()
+    package static func read(_ path: String) throws(Failure) -> String {
+        guard let file = fopen(path, "rbe") else { throw Failure(code: errno) }
+        defer { fclose(file) }
+        var buffer = [UInt8](repeating: 0, count: bytesMax)
+        let count = fread(&buffer, 1, bytesMax, file)
+        guard ferror(file) == 0 else { throw Failure(code: errno) }
+        let data = Data(buffer[..<count])
         // Windows PowerShell saves UTF-16. A mark of UTF-32 begins like one of UTF-16, so it comes first.
         let marks: KeyValuePairs<[UInt8], String.Encoding> = [
             [0xFF, 0xFE, 0, 0]: .utf32LittleEndian, [0, 0, 0xFE, 0xFF]: .utf32BigEndian,

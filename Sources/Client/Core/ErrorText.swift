@@ -5,11 +5,11 @@ import NIOCore
 ///
 /// The body may be a JSON envelope, plain text or empty. Nothing here throws, so that an unreadable body cannot hide
 /// the original error.
-enum ErrorText {
+package enum ErrorText {
     /// At most this many characters of a plain-text body are shown.
     private static let textCharactersMax = 400
 
-    static func message(of response: HTTPResponse) -> String {
+    package static func message(of response: HTTPResponse) -> String {
         let body = response.bodyText
         guard !body.isEmpty else { return "HTTP status \(response.status)" }
         do throws(JSONError) {

@@ -108,6 +108,8 @@ class IgnoredFiles(Team):
     def test_a_list_of_allowed_files_chooses_no_folder(self):
         write(self.ada.clone, {".gitignore": "*\n!*/\n!*.md\nb.md\n", "notes/a.md": "a", "notes/b.md": "b"})
         self.assertEqual(self.mined("notes"), ["a"])
+        write(self.ada.clone, {".gitignore": "notes/*\n!notes/public/\n", "notes/public/c.md": "c"})
+        self.assertEqual(self.mined("notes"), ["c"])
 
     def test_no_program_of_the_repository_runs(self):
         # The index has an ignore file that only a fetch could provide.
@@ -127,7 +129,8 @@ class IgnoredFiles(Team):
         (self.ada.clone / "d.md").symlink_to("docs/b.md")
         other_owner = "GIT_TEST_ASSUME_DIFFERENT_OWNER=1"
         self.assertEqual(self.mined(".", other_owner), ["a"])
-        write(self.ada.clone, {".gitignore": "*.pyc"})
+        write(self.ada.clone, {".gitignore": "*.pyc", "../excluded": "e.md", "e.md": "e"})
+        self.ada.prepare("git config core.excludesFile '~/ada/excluded'")
         self.assertEqual(self.mined(".", other_owner), ["a"])
         self.assertEqual(self.mined("docs", other_owner), ["a"])
         write(self.ada.clone.parent / "linked", {"c.md": "c"})
@@ -163,7 +166,7 @@ class Lists(Team):
 
 
 class Imports(Team):
-    def personal_export(self):
+    def personal_export(self, more=":"):
         """Ann works in a fork. She has corrected a fact, and a program without a name has edited another."""
         environment = {"PATH": self.environment["PATH"], "MNEME_CONNECTION": "personal"}
         ann = Author("ann", self.sandbox.home / "fork", environment, remote="git@example.com:ann/shop.git")
@@ -176,6 +179,7 @@ class Imports(Team):
                 socket=$(mneme start)
                 curl -sf --unix-socket ${socket#unix:} localhost/api/v2/remember \\
                     --json '{"content": "The fork is new", "namespace": "shop"}'
+                """ + more + """
             } >&2
             mneme export""")
 
@@ -194,6 +198,28 @@ class Imports(Team):
     def test_a_store_without_the_project_gets_its_record(self):
         write(self.ada.clone, {"export.json": self.personal_export()})
         self.assertIn("records: created 1", self.output(self.ada, "mneme import export.json || true"))
+
+    def test_the_memories_of_the_team_keep_their_namespace_without_a_record(self):
+        self.call("POST", "/api/v1/memories", {"title": "Deploys", "content": "On Tuesdays", "namespace": "shop"})
+        write(self.ada.clone, {"export.json": self.personal_export()})
+        self.assertIn("records: created 0", self.ada.prepare("mneme import export.json"))
+        self.assertIn("Tuesdays", self.ada.prepare("""tool recall '{"query": "deploys"}'"""))
+
+    def test_the_rows_of_another_project_are_refused_by_themselves(self):
+        write(self.ada.clone, {"export.json": self.personal_export("mkdir ~/blog; cd ~/blog; mneme remember Hi")})
+        said = self.output(self.ada, "mneme import export.json", status=1)
+        self.assertIn("imported 4 memories and 1 links, 2 errors", said)
+        self.assertRegex(said, "1 of records: .*'blog'")
+        self.assertEqual([row["space"] for row in self.rows("records")], [["shop"]])
+
+    def test_a_line_is_doubtful_where_its_erased_memory_came_from(self):
+        command = """echo '{"content": "hunter2"}' | mneme import - -n shop/first --skip-removed"""
+        self.ada.prepare(command)
+        [row] = self.rows()
+        self.sandbox.run("update", row["id"], "-n", "shop/second")
+        self.sandbox.run("erase", row["id"], "--yes")
+        self.assertIn("memories were erased in shop/first", self.output(self.ada, command))
+        self.assertEqual(self.rows(), [])
 
     def test_the_name_of_another_person_is_still_refused(self):
         row = {"content": "I am Bob", "namespace": "shop", "metadata": {"agent_id": "bob"}}
@@ -218,9 +244,10 @@ class Imports(Team):
         self.sandbox.run("records", "put", "langgraph/store/shop/ann", "drink", '"tea"')
         result = self.sandbox.attempt("export", "-n", "shop/ann")
         self.assertEqual(json.loads(result.stdout)["count"], 1)
-        commands = re.findall(r"not exported: .* run: mneme (.*)", result.stderr)
-        self.assertEqual(commands, ["export --namespace=shop/Ann", "export --namespace=langgraph/store/shop/ann"])
-        self.assertEqual(json.loads(self.sandbox.run(*commands[1].split()))["records"][0]["key"], "drink")
+        places = re.findall(r"not exported: (.*?),", result.stderr)
+        self.assertEqual(places, ["the namespace shop/Ann", "the records in langgraph/store/shop/ann"])
+        for name in "store", "users/store":
+            self.assertNotIn("not exported", self.sandbox.attempt("export", "-n", name).stderr)
         said = self.output(self.ada, "mneme export -n shop/ann > /dev/null")
         self.assertIn("shop/Ann", said)
         self.assertNotIn("langgraph", said)

@@ -50,7 +50,7 @@ class Run:
         while name in self.observations:
             name += " (next)"
         failed = self.repeat(name, step, author).exit_code
-        if failed and step.names_permission and self.setting.administrator_key:
+        if failed and step.roles and self.setting.administrator_key:
             self.repeat(name + AS_ADMINISTRATOR, step, author, self.setting.administrator_key)
 
     def repeat(self, name, step, author, key=""):
@@ -123,8 +123,8 @@ def failures(alone, team):
     for name, output in failed_in_team.items():
         if name in failed_alone or name not in alone.steps:
             continue
-        if not team.steps[name].names_permission:
-            found[f"fails in the team, and its section names no permission: {name}"] = output
+        if not team.steps[name].is_excused(output):
+            found[f"fails in the team, and its section does not name the role: {name}"] = output
         elif output := failed_in_team.get(name + AS_ADMINISTRATOR):
             found[f"fails in the team, even for an administrator: {name}"] = output
     return found

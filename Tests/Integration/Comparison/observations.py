@@ -1,6 +1,7 @@
 """What a step did, without what differs from run to run, and how two such observations differ."""
 
 import dataclasses
+import datetime
 import difflib
 import json
 import re
@@ -9,7 +10,7 @@ from shell import ID
 
 # What counts as an id or a time. Versions, tokens and positions are log indexes, which background work also takes.
 VARIABLE_TEXT = [
-    (r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d)?(\.\d+)?(Z|\+00:00)?)?", "TIME"),
+    (r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d)?(\.\d+)?(Z|\+00:00)?)?", lambda found: relative_time(found[0])),
     (r"\w{3}, \d\d \w{3} .* GMT|just now|\d+m ago", "TIME"),
     (ID + r"(-…)?|\b[0-9a-f]{12,}\b", "ID"),
     (r"(?i)\b(pid[- ]|process:? +|version |erasure |, now |memory has |counter/)\d+", r"\1N"),
@@ -24,7 +25,16 @@ INDEX_FIELDS = {"version", "token", "index", "next", "cursor"}
 ACCESS_FIELDS = {"access_count", "last_accessed_at"}
 # What identifies a row in each list of an export. Other lists have no names, so a changed row counts as two.
 NAME_FIELDS = ["id", "space", "key"]
-ORDER_FIELDS = ["change", "namespace", "title", "space", "key", "relation", "action_type", "content"]
+ORDER_FIELDS = ["change", "namespace", "title", "space", "key", "source_id", "target_id", "action_type", "content"]
+
+
+def relative_time(text):
+    """A time near the run counts only by its distance in days, so a wrong expiry or a lost date still differs."""
+    time = datetime.datetime.fromisoformat(text).replace(tzinfo=datetime.UTC)
+    days = (time - datetime.datetime.now(datetime.UTC)) / datetime.timedelta(days=1)
+    if abs(days) > 100:
+        return text
+    return "TIME" if abs(days) < 1.5 else f"TIME{round(days):+}d"
 
 
 def normalized(value):
@@ -68,11 +78,13 @@ def parsed(output):
 
 def named_rows(export):
     rows = {}
+    titles = {row["id"]: row["title"] for row in export["memories"] + export["archived"]}
     for table in (table for table, value in export.items() if isinstance(value, list)):
         for row in export[table]:
             # A recall also extends the expiry.
             row = {key: value for key, value in row.items() if key not in ACCESS_FIELDS}
-            row["expires_at"] = row.get("expires_at") and "TIME"
+            row["expires_at"] = normalized(row.get("expires_at"))
+            row |= {key: titles.get(row[key]) for key in ("source_id", "target_id") if key in row}
             rows[table, json.dumps([row[key] for key in NAME_FIELDS if key in row] or row)] = row
     return rows
 

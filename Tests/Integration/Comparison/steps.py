@@ -7,6 +7,7 @@ from processes import ROOT
 from shell import prompted_commands, script_commands
 
 GUIDE = ROOT / "docs/guide"
+ROLE = "read|write|approve|admin|monitor|audit"
 
 # The commands that are not run, and why.
 SKIPPED = {
@@ -22,7 +23,7 @@ FAILING = r"curl -si -X PUT .*If-Match|curl .*\$OLD/correct"
 # These ask before they act, so they need a terminal.
 ASKING = r"mneme (erase|undo|mcp (un)?install) "
 # These print the results of a recall.
-RANKING = r"recall|remember|correct|hook"
+RANKING = r"recall|remember|correct|(?<!--)\bhook\b"
 
 # A reader replaces the guide's addresses and names with her own. A member's key reaches only `shop` and below.
 REPLACEMENTS = [
@@ -58,7 +59,7 @@ BEFORE = {
     ("history.md", "Erase one person's data"): [
         'mneme remember -n shop/users/ann "Ann drinks tea"',
         """mneme records put langgraph/store/shop/users/ann drink '"tea"'""",
-        "mneme export --namespace shop/users/ann | jq .count"],
+        "mneme export --namespace shop/users/ann > ann.json; jq .count ann.json"],
     ("projects.md", "Move memories"): [
         'mneme remember -n shop/proto "$AUTHOR wrote the prototype"',
         'MEMORY=$(mneme remember -n shop/backend "$AUTHOR sends the invoices" --json | jq -r .id)'],
@@ -109,8 +110,13 @@ class Step:
     command: str
     # The output that the page shows.
     shown: str
-    # Whether the step's section says that a key needs some permission.
-    names_permission: bool
+    # The roles of which the step's section says that a key needs them.
+    roles: set
+
+    def is_excused(self, output):
+        """Whether its section names the role that a refusal asks for. Some refusals name none."""
+        asked = set(re.findall(rf"(?:needs|permission) '?({ROLE})\b", output))
+        return bool(self.roles & asked if asked else self.roles)
 
     @property
     def asks(self):
@@ -160,8 +166,7 @@ def all_steps():
     assert not missing, f"the guide no longer has the sections {missing}"
 
     def step(place, command, shown=""):
-        permission = re.search(r"\bneeds?\s[^.]*`(read|write|approve|admin|monitor|audit)`", texts[place])
-        return Step(place[0], command, shown, bool(permission))
+        return Step(place[0], command, shown, set(re.findall(rf"\bneeds\s+`({ROLE})`", texts[place])))
 
     steps = []
     for place, text in texts.items():

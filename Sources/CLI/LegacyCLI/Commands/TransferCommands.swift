@@ -127,21 +127,13 @@ extension Invocation {
 }
 
 extension StoreClient {
-    /// Adds the records that the store lacks, so that its own projects keep their namespaces. Each space is sent alone,
-    /// because a key may be limited to some of them.
+    /// Adds the records that the store lacks, so that its own projects keep their namespaces.
     /// - Returns: the errors.
     fileprivate func addProjectRecords(_ records: [JSONValue]) async -> [String] {
         let importer = Importer(endpoints, onConflict: "skip", options: options)
-        let spaces = Dictionary(grouping: records) { $0.texts("space").joined(separator: "/") }
-        var errors: [String] = []
-        for (space, rows) in spaces.sorted(by: { $0.key < $1.key }) {
-            do {
-                errors += try await importer.run(export: ["memories": [], "records": .array(rows)]).errors
-            } catch {
-                errors.append("the records of \(space): \(error)")
-            }
+        do { return try await importer.run(export: ["memories": [], "records": .array(records)]).errors } catch {
+            return ["the records: \(error)"]
         }
-        return errors
     }
 
     /// Writes a consistent snapshot of the store as a database file that v0.6.3 can open.

@@ -17,8 +17,8 @@ struct IgnoredFiles {
     /// - Parameter folder: A canonical path.
     mutating func add(below folder: String) throws(ToolError) {
         guard let repository = GitRepository(containing: folder) else { return }
-        if folder != repository.top, try repository.ignores(Self.unusedNames, in: folder) { return }
-        if let paths = try repository.ignoredPaths(below: folder) { return locations.formUnion(paths) }
+        if folder != repository.top, repository.ignores(try Self.unusedPaths(in: folder), in: folder) { return }
+        if let paths = repository.ignoredPaths(below: folder) { return locations.formUnion(paths) }
         let ancestors = Checkout.ancestry(of: folder).filter { $0.utf8.count >= repository.top.utf8.count }
         if repository.hasExcludePatterns || ancestors.contains(where: Self.hasIgnoreFile) {
             throw Self.failure(in: folder)
@@ -35,7 +35,17 @@ struct IgnoredFiles {
         if locations.contains(location) { return true }
         guard let target = Files.real(location), target != location else { return false }
         let parent = Files.parent(target)
-        return try GitRepository(containing: parent)?.ignores([Files.name(target)], in: parent) == true
+        return GitRepository(containing: parent)?.ignores([Files.name(target)], in: parent) == true
+    }
+
+    /// Returns the paths of new files in a folder and in its subfolders, which a rule such as `!docs/public/` may keep.
+    private static func unusedPaths(in folder: String) throws(ToolError) -> [String] {
+        // Git refuses a path that leads through a link.
+        let subfolders = try Files.names(in: folder).filter {
+            !$0.hasPrefix(".") && Files.isDirectory(folder + "/" + $0)
+                && Files.real(folder + "/" + $0) == folder + "/" + $0
+        }
+        return unusedNames + subfolders.map { $0 + "/" + unusedNames[0] }
     }
 
     private static func hasIgnoreFile(_ folder: String) -> Bool { Files.exists(folder + "/.gitignore") }

@@ -20,7 +20,7 @@ struct FrontMatter {
                 continue
             }
             let pair = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-            let name = WrittenText.trimmed(pair[0].lowercased())
+            let name = WrittenText.trimmed(pair[0].lowercased().filter { $0 != "\"" && $0 != "'" })
             current = pair.count == 2 && fields[name] == nil ? name : nil
             if current != nil { fields[name] = [WrittenText.trimmed(String(pair[1]))] }
         }
@@ -31,29 +31,28 @@ struct FrontMatter {
         fields[name].flatMap(Self.scalar).flatMap { $0.isEmpty ? nil : $0 }
     }
 
+    /// The text of a field up to the end of its first line, after which a date may have a remark.
+    func firstLine(of name: String) -> String? { fields[name].flatMap { Self.scalar([$0[0]]) } }
+
     /// Whether the field is a list, a mapping or an alias, or has a quote that never ends.
     func isUnreadable(_ name: String) -> Bool { fields[name].map { Self.scalar($0) == nil } ?? false }
 
     private static func scalar(_ written: [String]) -> String? {
-        var lines = written
-        // An anchor or a tag, as in `&id001 2024-03-09` and `!!str 2024`.
-        lines[0] = String(lines[0].trimmingPrefix(/(?:(?:&id\d+|!(?:!\w+)?)(?: +|$))*/))
-        if lines[0].wholeMatch(of: /[|>][-+1-9]{0,2}(?: +#.*)?/) != nil {
-            return lines.dropFirst().joined(separator: " ")
+        // An anchor or a tag, as in `&id001 2024-03-09`, `!!str 2024` and `! 'a: b'`.
+        let start = String(written[0].trimmingPrefix(/(?:(?:&id\d+|!!str|!!timestamp|!(?= ['"]))(?: +|$))*/))
+        if start.wholeMatch(of: /[|>][-+1-9]{0,2}(?: +#.*)?/) != nil {
+            return written.dropFirst().joined(separator: " ")
         }
-        if lines[0].isEmpty { lines.removeFirst() }
-        guard let first = lines.first else { return "" }
+        let lines = (start.isEmpty ? [] : [start]) + written.dropFirst()
+        guard let first = lines.first, first != "null", first != "~" else { return "" }
         if let quote = first.unicodeScalars.first, quote == "\"" || quote == "'" {
-            if let text = unquoted(lines, quote: quote) { return text }
-            return lines.count == 1 ? first : nil
+            return unquoted(lines, quote: quote) ?? (lines.count == 1 ? first : nil)
         }
-        if first.wholeMatch(of: /\*id\d+/) != nil { return nil }
+        if first.wholeMatch(of: /\*id\d+/) != nil || (start.isEmpty && first.hasPrefix("- ")) { return nil }
         let rest = written.dropFirst().filter { !$0.hasPrefix("#") }
-        // A library quotes a text that has these, so on further lines they begin a list or a mapping.
-        let isNested = rest.first?.hasPrefix("- ") == true || rest.contains { $0.hasSuffix(":") || $0.contains(": ") }
-        let own = lines.count == written.count ? [first] : []
-        if isNested { return own.first }
-        return (own + rest).joined(separator: " ")
+        // A library quotes a text that has a colon and a space, so on a further line they make a mapping.
+        if rest.contains(where: { $0.hasSuffix(":") || $0.contains(": ") }) { return start.isEmpty ? nil : start }
+        return ((start.isEmpty ? [] : [start]) + rest).joined(separator: " ")
     }
 
     /// - Returns: nil unless the text ends with its quote, or with a comment after that.
@@ -75,10 +74,11 @@ struct FrontMatter {
         return String(text)
     }
 
-    /// Reads what follows a backslash. An unknown escape stays as it is, as in `C:\Users`.
+    /// Reads what follows a backslash. Any other escape stays as it is. A title has no use for `\n` or `\t`, whereas
+    /// people type `C:\new` and `\text`.
     private static func unescaped(_ rest: inout Substring.UnicodeScalarView) -> String? {
         let plain: [Unicode.Scalar: String] = [
-            "\n": "", "\"": "\"", "\\": "\\", "/": "/", " ": " ", "_": "\u{A0}", "n": " ", "t": " ", "r": " ",
+            "\n": "", "\"": "\"", "\\": "\\", "/": "/", " ": " ", "_": "\u{A0}",
         ]
         guard let letter = rest.first else { return nil }
         if let text = plain[letter] {

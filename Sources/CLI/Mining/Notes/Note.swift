@@ -48,7 +48,8 @@ extension Conversation {
         let stem = file.stem.prefixMatch(of: /\d{4}_\d\d_\d\d/) == nil ? file.stem : file.stem.replacing("_", with: "-")
         let named = [stem, String(stem.prefix(10))]
         let candidates = [
-            fields["created"], fields["date"], named.first { $0.contains("-") && WrittenTime($0) != nil },
+            fields["created"], fields.firstLine(of: "created"), fields["date"], fields.firstLine(of: "date"),
+            named.first { $0.contains("-") && WrittenTime($0) != nil },
             head.lazy.compactMap(Self.date(inLine:)).first,
         ]
         let dates: [String] = candidates.compactMap { $0?.prefix { $0 != "#" }.filter { !"\"'[]".contains($0) } }

@@ -32,10 +32,22 @@ public struct RecordImportReport: Sendable {
 private struct RecordReview: Sendable {
     var erasedRoots = Set<String>()
     var unverifiableNamespaces = Set<String>()
+    /// The projects whose namespace already has memories of other authors than a member who imports their record.
+    var occupiedProjects = Set<RecordSpace>()
     /// The records that cannot bring back erased data.
     var others: [StoredRecord] = []
 
-    init(of records: [StoredRecord], rule: ConflictRule, _ reader: StoreReader, at now: Int64) throws(StoreError) {
+    init(
+        of records: [StoredRecord], rule: ConflictRule, by permit: Permit?, _ reader: StoreReader, at now: Int64
+    ) throws(StoreError) {
+        for space in records.filter({ $0.key == ProjectRecord.key }).map(\.space) {
+            guard let permit, !permit.may(.admin, in: space.namespace) else { continue }
+            let time = Timestamp.text(nanoseconds: now)
+            var query = ListQuery(namespace: space.namespace, limit: 1, agentID: permit.key.agentID)
+            let ownCount = try reader.count(query, now: time, limit: .max)
+            query.agentID = nil
+            if try reader.count(query, now: time, limit: ownCount + 1) > ownCount { occupiedProjects.insert(space) }
+        }
         let coverage = try AuditCoverage(reader)
         for (record, root) in zip(records, try reader.erasedRoots(of: records)) {
             guard root != nil || coverage.mayLackErasure(of: record), try reader.isNew(record, under: rule, at: now)
@@ -62,10 +74,12 @@ extension MemoryOperations {
         // A key that may only write must be warned too.
         let review = try await read("erased spaces", .fleet) { reader throws(StoreError) in
             // A record that loses its conflict still enters the log, so on request any differing one is left out.
-            try RecordReview(of: records, rule: skipsRemoved ? .replace : rule, reader, at: now)
+            try RecordReview(of: records, rule: skipsRemoved ? .replace : rule, by: caller.permit, reader, at: now)
         }.value
         var report = RecordImportReport(review, skipsRemoved: skipsRemoved)
-        let kept = skipsRemoved ? review.others : records
+        let kept = (skipsRemoved ? review.others : records).filter {
+            $0.key != ProjectRecord.key || !review.occupiedProjects.contains($0.space)
+        }
         report.counts.skipped = records.count - kept.count
         let commands =
             [

@@ -35,29 +35,26 @@ extension StoreReader {
     public func removals(in namespaces: Set<String>) throws(StoreError) -> Removals {
         var removals = Removals()
         guard database.has(.history), !namespaces.isEmpty else { return removals }
-        let kinds = [ChangeKind.deleted, .erased].map { "\($0.rawValue)" }.joined(separator: ", ")
         try database.scan(
             """
-            SELECT namespace, title, kind FROM changes INDEXED BY changes_id
-            WHERE id IN (SELECT id FROM tombstones UNION SELECT id FROM erasures WHERE id <> ?1) AND kind IN (\(kinds))
-            """, [.text(EraseRecordsCommand.erasureID)]
+            SELECT namespace, title FROM changes INDEXED BY changes_id
+            WHERE id IN (SELECT id FROM tombstones) AND kind = \(ChangeKind.deleted.rawValue)
+            """, []
         ) { row in
             let name = Removals.Name(namespace: row.text(0), title: row.text(1))
-            guard namespaces.contains(name.namespace) else { return true }
-            if row.int64(2) == Int64(ChangeKind.deleted.rawValue) {
-                removals.deleted.insert(name)
-            } else {
-                removals.erasedNamespaces.insert(name.namespace)
-            }
+            if namespaces.contains(name.namespace) { removals.deleted.insert(name) }
             return true
         }
+        let kinds = [ChangeKind.purged, .erased].map { "\($0.rawValue)" }.joined(separator: ", ")
         for namespace in namespaces {
-            // A purge leaves no tombstone.
-            let purge = try database.row(
-                "SELECT 1 FROM changes WHERE namespace = ?1 AND kind = \(ChangeKind.purged.rawValue) LIMIT 1",
-                [.text(storedSpelling(namespace))]
+            // The memory may have moved to another namespace before its removal.
+            let removal = try database.row(
+                """
+                SELECT 1 FROM changes here WHERE namespace = ?1 AND id NOT IN ('', ?2)
+                AND EXISTS (SELECT 1 FROM changes INDEXED BY changes_id WHERE id = here.id AND kind IN (\(kinds))) LIMIT 1
+                """, [.text(storedSpelling(namespace)), .text(EraseRecordsCommand.erasureID)]
             ) { _ in true }
-            if purge != nil { removals.erasedNamespaces.insert(namespace) }
+            if removal != nil { removals.erasedNamespaces.insert(namespace) }
             try database.scan(
                 "SELECT title FROM archive WHERE namespace = ?1 AND archive_reason <> ?2",
                 [.text(storedSpelling(namespace)), .text(ArchiveInfo.expiredReason)]

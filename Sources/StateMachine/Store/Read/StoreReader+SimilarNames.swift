@@ -6,8 +6,11 @@ import JSON
 /// A name is similar if some of its parts in a row spell the subtree's root, apart from case, Unicode form and percent
 /// escapes. Each place is cut after those parts, so that erasing its subtree erases nobody else's data.
 extension StoreReader {
-    /// The first labels of the adapters' default roots. Programs put a user's bare id somewhere below those.
-    private static let adapterLabels: Set = ["anthropic", "crewai", "langgraph", "openai_agents", "pydantic_ai"]
+    /// The adapters' default roots. Programs put a user's bare id somewhere below those.
+    private static let adapterRoots = [
+        ["anthropic", "memory"], ["crewai"], ["langgraph", "checkpoints"], ["langgraph", "store"], ["openai_agents"],
+        ["pydantic_ai", "conversations"], ["pydantic_ai", "memory"],
+    ]
 
     /// Returns the namespaces with a similar name that still have a text, in order.
     public func namespaces(resembling root: String) throws(StoreError) -> [String] {
@@ -43,10 +46,13 @@ extension StoreReader {
             let labels = space.labels
             guard let first = labels.first, first != root, own?.contains(space.namespace) == false else { return true }
             guard canRead(space.namespace) else { return true }
-            var start = Self.start(of: labels, through: wanted)
-            if start == nil, Self.adapterLabels.contains(first) {
-                start = Self.start(of: Array(labels.dropFirst()), through: person).map { [first] + $0 }
-            }
+            // A root is shared by all users, even if one of them has its name.
+            let shared = Self.adapterRoots.filter { $0[0] == first }.map { labels.starts(with: $0) ? $0.count : 1 }
+                .max()
+            let rest = Array(labels.dropFirst(shared ?? 0))
+            var match = Self.start(of: rest, through: wanted)
+            if match == nil, shared != nil { match = Self.start(of: rest, through: person) }
+            let start = match.map { Array(labels.prefix(shared ?? 0)) + $0 }
             if let similar = start.map({ RecordSpace($0) }), found.last != similar { found.append(similar) }
             return true
         }
