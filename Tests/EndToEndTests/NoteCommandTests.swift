@@ -115,7 +115,8 @@ struct NoteCommandTests {
             fails 'stored by an earlier run: 1' mneme mine docs/inner
             grep "own.md ($(holder inner/own))" said
             echo damaged > .git/HEAD
-            fails 'cannot tell which files' mneme mine docs
+            says 'Git ignores, not read: 3' mneme mine docs
+            fails 'cannot tell which files' env PATH=/nowhere "$executable" mine docs
             """#)
     }
 
