@@ -45,7 +45,14 @@ public protocol DiskFile: AnyObject, Sendable {
     func allocate(bytes: UInt64) throws(DiskError)
     func truncate(toBytes: UInt64) throws(DiskError)
     func sizeBytes() throws(DiskError) -> UInt64
+    /// A value that changes with every write, also by another program.
+    func changeStamp() throws(DiskError) -> Int64
     func close()
+}
+
+extension DiskFile {
+    /// No other program writes to a simulated disk.
+    public func changeStamp() throws(DiskError) -> Int64 { 0 }
 }
 
 /// Whether `Disk.open` creates the file and allows writes.

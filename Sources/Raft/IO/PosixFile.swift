@@ -110,6 +110,13 @@ final class PosixFile: DiskFile {
         guard fstat(descriptor, &information) == 0 else { throw posixError(.size, path: path) }
         return UInt64(information.st_size)
     }
+
+    /// The time of the last change of status, which unlike that of modification cannot be set back.
+    func changeStamp() throws(DiskError) -> Int64 {
+        var information = stat()
+        guard fstat(descriptor, &information) == 0 else { throw posixError(.size, path: path) }
+        return Int64(information.st_ctim.tv_sec) &* 1_000_000_000 &+ Int64(information.st_ctim.tv_nsec)
+    }
 }
 
 /// The error of the system call that just failed.

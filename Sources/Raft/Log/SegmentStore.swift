@@ -14,6 +14,7 @@ final class SegmentStore: Sendable {
     struct Prepared: Sendable {
         var temporaryName: String
         var bytes: UInt64
+        var changeStamp: Int64
     }
 
     private struct State: Sendable {
@@ -132,14 +133,25 @@ final class SegmentStore: Sendable {
         do throws(DiskError) {
             guard try disk.exists(prepared.temporaryName) else { return nil }
             let file = try disk.open(prepared.temporaryName, mode: .createIfMissing)
-            let firstPage = try file.read(atBytes: 0, count: SegmentHeader.pageBytes)
-            if try file.sizeBytes() == prepared.bytes, firstPage.isZero(in: firstPage.indices) { return file }
+            // A hard link or a change of owner alters the stamp too, so a file with another stamp is read.
+            let checkedBytes =
+                try file.changeStamp() == prepared.changeStamp ? UInt64(SegmentHeader.pageBytes) : prepared.bytes
+            if try file.sizeBytes() == prepared.bytes, try Self.isZero(file, upToBytes: checkedBytes) { return file }
             file.close()
         } catch {
             throw diskFull(error, file: prepared.temporaryName, bytes: prepared.bytes)
         }
         try remove(prepared)
         return nil
+    }
+
+    private static func isZero(_ file: any DiskFile, upToBytes end: UInt64) throws(DiskError) -> Bool {
+        let chunkBytes = 1 << 20
+        for offset in stride(from: 0, to: end, by: chunkBytes) {
+            let chunk = try file.read(atBytes: offset, count: min(chunkBytes, Int(end - offset)))
+            guard chunk.isZero(in: chunk.indices) else { return false }
+        }
+        return true
     }
 
     private func takeNumber() -> UInt64 {
@@ -164,9 +176,11 @@ final class SegmentStore: Sendable {
         let name = "segment-\(number).tmp"
         do throws(DiskError) {
             let file = try disk.open(name, mode: .createNew)
+            let changeStamp: Int64
             do throws(DiskError) {
                 try file.allocate(bytes: bytes)
                 try file.sync()
+                changeStamp = try file.changeStamp()
             } catch {
                 file.close()
                 // Remove the partial file to free its space. If that fails, the next startup removes it.
@@ -174,7 +188,7 @@ final class SegmentStore: Sendable {
                 throw error
             }
             file.close()
-            return Prepared(temporaryName: name, bytes: bytes)
+            return Prepared(temporaryName: name, bytes: bytes, changeStamp: changeStamp)
         } catch {
             throw diskFull(error, file: name, bytes: bytes)
         }

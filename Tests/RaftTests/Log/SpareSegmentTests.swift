@@ -1,3 +1,4 @@
+import Foundation
 import Simulator
 import Testing
 
@@ -53,6 +54,30 @@ import Testing
         try disk.open("filler", mode: .createNew).allocate(bytes: disk.freeBytes())
         let entries = (2...4).map { makeEntry($0, bytes: 1_500) }
         #expect(try log.reserveSpace(for: [request(entries)]) != nil)
+    }
+
+    @Test func `a spare with other bytes near its end is replaced`() async throws {
+        let directory = TemporaryDirectory()
+        let disk = try PosixDisk(path: directory.path)
+        let options = smallOptions(segmentBytes: 64 << 10)
+        let log = try makeLog(on: disk, count: 1, options: options)
+        while log.needsSpare { try log.prepareSpare() }
+        // The times of files advance in ticks.
+        try await Task.sleep(for: .milliseconds(30))
+        for name in try disk.list().filter(SegmentStore.isSpareName) {
+            let file = try disk.open(name, mode: .createIfMissing)
+            try file.write([UInt8](repeating: 0xaa, count: 20 << 10), atBytes: 40 << 10)
+            file.close()
+        }
+        var last = 1
+        while log.segmentCount < 2 {
+            last += 1
+            try log.append([request([makeEntry(last)])])
+        }
+        log.close()
+        let (reopened, _) = try reopen(disk, options: options)
+        #expect(try allEntries(reopened).count == last)
+        reopened.close()
     }
 
     @Test func `a reserve that is already gone can be released`() throws {

@@ -68,5 +68,6 @@ private final class TimedFile: DiskFile {
     func allocate(bytes: UInt64) throws(DiskError) { try file.allocate(bytes: bytes) }
     func truncate(toBytes: UInt64) throws(DiskError) { try file.truncate(toBytes: toBytes) }
     func sizeBytes() throws(DiskError) -> UInt64 { try file.sizeBytes() }
+    func changeStamp() throws(DiskError) -> Int64 { try file.changeStamp() }
     func close() { file.close() }
 }
