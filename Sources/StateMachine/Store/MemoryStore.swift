@@ -101,6 +101,7 @@ public final class MemoryStore: @unchecked Sendable {
         let generation = Generation(number: number, directory: directory)
         let writer = try Writer(generation: generation, options: options)
         try writer.waitForOtherWriters()
+        try writer.takeOverWriteAheadFile()
         try directory.removeStaleIncoming(appliedIndex: writer.context.meta.applied.index)
         let installed = try InstalledPosition.read(
             generationPath: directory.generationPath(number), files: files)

@@ -56,6 +56,17 @@ final class Writer {
         }
     }
 
+    /// Counts the WAL that earlier runs have left, and empties one that has reached its budget. **The budget holds across
+    /// restarts:** SQLite reuses a WAL only after a checkpoint in the same run, so short runs would only ever append.
+    func takeOverWriteAheadFile() throws(StoreError) {
+        let path = database.path + "-wal"
+        bytesWritten = try files.exists(path) ? Int64(files.size(path)) : 0
+        guard bytesWritten >= checkpointBytes else { return }
+        try checkpoint()
+        try truncateWriteAheadFile()
+        checkpointedWALBytes = nil
+    }
+
     /// Returns the size that the database file will have after a checkpoint, and records it in `DatabaseGrowth`.
     private func measure() throws(StoreError) -> UInt64 {
         let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)

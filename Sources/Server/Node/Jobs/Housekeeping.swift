@@ -20,6 +20,7 @@ struct Housekeeping: Sendable {
     private static let batch = 500
     /// The delay after start-up, and between checks while the cluster has no agreed time.
     private static let shortPauseSeconds: Int64 = 10
+    private static let firstPause = Duration.milliseconds(100)
     /// Passes are skipped if a majority of the nodes last agreed on the time longer ago than this. The nodes normally
     /// compare their clocks more often.
     private static let agreementNanosecondsMax: UInt64 = 900 * 1_000_000_000
@@ -31,18 +32,20 @@ struct Housekeeping: Sendable {
     let clock: ClusterClock
     let logger: Logger
 
-    /// Runs until the task is cancelled. The first pass comes soon after the start, because a node that starts on
-    /// demand rarely runs for a whole interval.
+    /// Runs until the task is cancelled. The first pass comes as soon as the time is agreed, because a node that starts on
+    /// demand may run for only a second.
     func run() async {
-        let shortPause = min(options.intervalSeconds, Self.shortPauseSeconds)
-        var pause = shortPause
+        let shortPause = Duration.seconds(min(options.intervalSeconds, Self.shortPauseSeconds))
+        var pause = Self.firstPause
         var isFirstPass = true
         var hasWarned = false
         while true {
-            guard await Task.pause(for: .seconds(pause)) else { return }
+            guard await Task.pause(for: pause) else { return }
+            let isStarting = pause < shortPause
+            pause = min(pause * 2, shortPause)
             guard service.hasBaseline() else { continue }
             guard isTimeAgreed else {
-                if isLeader(), !hasWarned {
+                if isLeader(), !hasWarned, !isStarting {
                     logger.warning(
                         """
                         garbage collection and archive purging are paused: no majority of the nodes' clocks agrees on \
@@ -51,11 +54,10 @@ struct Housekeeping: Sendable {
                     )
                     hasWarned = true
                 }
-                pause = shortPause
                 continue
             }
-            if isLeader() { await pass(isFirst: isFirstPass) }
-            pause = options.intervalSeconds
+            if isLeader() { await pass(isFirst: isFirstPass) } else if isStarting { continue }
+            pause = .seconds(options.intervalSeconds)
             isFirstPass = false
             hasWarned = false
         }
@@ -100,23 +102,27 @@ struct Housekeeping: Sendable {
         return clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
     }
 
-    /// - Parameter isFirst: The clock may have been wrong since start-up, so the first pass removes no memory
-    ///   permanently.
+    /// - Parameter isFirst: The clock may have been wrong since start-up. The first pass therefore removes permanently only
+    ///   what was due at a write that is at least one interval old.
     private func pass(isFirst: Bool) async {
         let now = clock.wallNanoseconds()
         do throws(ServiceError) {
             // Collecting comes last, because a full disk may refuse it.
             try await trimHistory(at: now)
-            if !isFirst { try await purge(at: now) }
-            if options.archivesOnCollect || !isFirst { try await collect(at: now) }
+            let latest = Timestamp.adding(seconds: -options.intervalSeconds, to: now)
+            let trusted =
+                isFirst
+                ? try await service.read { reader throws(StoreError) in try reader.lastChangeTime(upTo: latest) } : now
+            if let trusted { try await purge(dueBy: trusted, at: now) }
+            if let due = options.archivesOnCollect ? now : trusted { try await collect(dueBy: due, at: now) }
         } catch {
             // This leader or the next one retries; nothing depends on when it happens.
             logger.notice("housekeeping postponed: \(error)")
         }
     }
 
-    private func collect(at now: Int64) async throws(ServiceError) {
-        let at = Timestamp.text(nanoseconds: now)
+    private func collect(dueBy due: Int64, at now: Int64) async throws(ServiceError) {
+        let at = Timestamp.text(nanoseconds: due)
         var total = 0
         while try await service.read({ reader throws(StoreError) in try reader.hasExpired(at: at) }) {
             let command = CollectCommand(at: at, archives: options.archivesOnCollect, countMax: Self.batch)
@@ -142,11 +148,11 @@ struct Housekeeping: Sendable {
         }
     }
 
-    private func purge(at now: Int64) async throws(ServiceError) {
+    private func purge(dueBy due: Int64, at now: Int64) async throws(ServiceError) {
         guard let days = options.archiveDaysMax else { return }
         let (age, overflow) = days.multipliedReportingOverflow(by: Self.nanosecondsPerDay)
         guard !overflow else { return }
-        let before = Timestamp.text(nanoseconds: now.subtractingSaturated(age))
+        let before = Timestamp.text(nanoseconds: due.subtractingSaturated(age))
         var total = 0
         let batch = min(Self.batch, options.step.rowsMax)
         while true {

@@ -7,6 +7,13 @@ public struct OldestRetained: Hashable, Sendable {
 }
 
 extension StoreReader {
+    /// Returns the time of the latest change that is not after a given time, in nanoseconds.
+    public func lastChangeTime(upTo nanoseconds: Int64) throws(StoreError) -> Int64? {
+        guard database.has(.changeStream) else { return nil }
+        let sql = "SELECT at FROM changes WHERE at <= ?1 ORDER BY number DESC LIMIT 1"
+        return try database.row(sql, [.integer(nanoseconds)]) { $0.int64(0) }
+    }
+
     /// Returns how far back retries and the readers of the change stream can reach.
     public func oldestRetained() throws(StoreError) -> OldestRetained {
         var oldest = OldestRetained()
