@@ -36,6 +36,11 @@ import Testing
         #expect(report.warning?.contains("450 of its 512 MiB") == true)
     }
 
+    @Test func `the limit at which a cgroup is throttled counts too`() throws {
+        let files = ["unit/memory.max": "max", "unit/memory.high": "734003200"]
+        #expect(try report(membership: "0::/unit\n", files: files).memoryLimitBytes == 700 << 20)
+    }
+
     @Test func `a container finds its cgroup v1 at the top, under another name`() throws {
         let files = [
             "memory/memory.limit_in_bytes": "1073741824", "cpu/cpu.cfs_quota_us": "50000",

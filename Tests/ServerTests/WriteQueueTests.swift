@@ -36,6 +36,15 @@ import Testing
         try await small.value.end()
     }
 
+    @Test func `a node that stops refuses the writes that wait`() async throws {
+        let first = try await enter(kibibytes: 5_000)
+        let waiting = try await enqueue(kibibytes: 5_000)
+        queue.close()
+        let error = await #expect(throws: ServiceError.self) { try await waiting.value }
+        #expect("\(try #require(error))".contains("stopping, and nothing was written"))
+        first.end()
+    }
+
     @Test func `a detached turn keeps its room after its request has ended`() async throws {
         let turn = try await enter(kibibytes: 200)
         let detached = try #require(turn.detach())

@@ -13,6 +13,11 @@ public enum RunCounter {
     /// the same node id does not repeat the old one's numbers. The replicated log may contain proposals from both.
     private static let firstMax: UInt64 = 1 << 22
 
+    private static let advice = """
+        Rebuild the node from its peers with mneme recover --from-peers URL --data-dir DIR. Without peers, make a new \
+        directory from this one with mneme restore --from DIR --data-dir NEW
+        """
+
     /// Durably increments and returns the run number. Throws if the file is damaged, or is missing although the log has
     /// been used, because a guess could repeat a number.
     /// - Parameter incarnation: the directory's random id. It determines the first number. Zero gives 1.
@@ -38,7 +43,8 @@ public enum RunCounter {
             defer { file.close() }
             let bytes = try file.read(atBytes: 0, count: fileBytes)
             guard bytes.count == fileBytes, let value = decode(bytes) else {
-                throw DiskError(.read, path: "\(disk.path)/\(name)", errorNumber: 0, message: "its checksum is wrong")
+                throw DiskError(
+                    .read, path: "\(disk.path)/\(name)", errorNumber: 0, message: "its checksum is wrong. " + advice)
             }
             last = value
         }

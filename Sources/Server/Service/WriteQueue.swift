@@ -14,8 +14,8 @@ import Synchronization
 /// before the first.
 ///
 /// While a voter is more than half an election timeout behind, a write keeps its room until that voter has applied it
-/// too. One write always fits on each node. The leader spaces those out for up to 3 s, so a small request usually waits
-/// behind at most two.
+/// too, or has fallen a second behind the majority. One write always fits on each node. The leader spaces those out for
+/// up to 3 s, so a small request usually waits behind at most two.
 public final class WriteQueue: Sendable {
     private struct Waiter {
         var ticket: UInt64
@@ -29,6 +29,7 @@ public final class WriteQueue: Sendable {
         var admittedBytes = 0
         var waiters: [Waiter] = []
         var lastTicket: UInt64 = 0
+        var isClosed = false
 
         /// One write always fits, whatever its size.
         func hasRoom(for bytes: Int) -> Bool { admittedBytes == 0 || admittedBytes + bytes <= share }
@@ -39,6 +40,9 @@ public final class WriteQueue: Sendable {
     private static let refusalInterval = Duration.seconds(1)
     public static let timeoutError = ServiceError.overloaded(
         reason: "other large writes are still being applied, and nothing was written; retry, or send fewer at once")
+
+    private static let closedError = ServiceError.unavailable(
+        reason: "this node is stopping, and nothing was written; try another node")
 
     private let state = Mutex(State())
 
@@ -56,6 +60,7 @@ public final class WriteQueue: Sendable {
         let result: Result<WriteTurn, ServiceError> = await withCheckedContinuation { continuation in
             let immediate = state.withLock { state -> Result<WriteTurn, ServiceError>? in
                 if state.waiters.isEmpty, state.hasRoom(for: bytes) { return .success(admit(bytes, &state)) }
+                if state.isClosed { return .failure(Self.closedError) }
                 guard ContinuousClock.now < deadline else { return .failure(Self.timeoutError) }
                 state.lastTicket += 1
                 let timer = startTimer(for: state.lastTicket, until: deadline, refusal)
@@ -70,6 +75,15 @@ public final class WriteQueue: Sendable {
         guard hasWaited, let error = refusal() else { return turn }
         turn.end()
         throw error
+    }
+
+    /// Refuses the writes that wait, now and later. Their clients would otherwise get no answer from a node that stops.
+    public func close() {
+        let waiters = state.withLock { state in
+            state.isClosed = true
+            return exchange(&state.waiters, with: [])
+        }
+        for waiter in waiters { Self.resume(waiter, with: .failure(Self.closedError)) }
     }
 
     /// Takes room without waiting, for a write that is already in the log.

@@ -16,7 +16,9 @@ struct ResourceLimits {
     var report: ResourceReport? {
         guard let used = bytes("RssAnon:", in: "/proc/self/status"), let total = bytes("MemTotal:", in: "/proc/meminfo")
         else { return nil }
-        let memory = groups(of: "memory").flatMap { numbers(in: $0, "memory.max", "memory.limit_in_bytes") }
+        let memory = groups(of: "memory").flatMap {
+            numbers(in: $0, "memory.max", "memory.high", "memory.limit_in_bytes")
+        }
         return ResourceReport(privateBytes: used, memoryLimitBytes: memory.reduce(total, min), cpuLimit: cpuLimit)
     }
 
