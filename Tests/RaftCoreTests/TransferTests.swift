@@ -65,6 +65,23 @@ import Testing
         #expect(timeoutNowTargets(node) == [CoreDriver.two])
     }
 
+    @Test func `the leader chooses no voter that would cut off another`() {
+        var node = leader()
+        node.step(.disconnected([NodePair(CoreDriver.two, CoreDriver.three)]))
+        node.step(.transferLeadership(target: nil))
+        #expect(!node.core.status.isTransferring)
+        node.step(.transferLeadership(target: CoreDriver.two))
+        #expect(timeoutNowTargets(node) == [CoreDriver.two])
+    }
+
+    @Test func `a voter that reaches only the leader of five cannot be elected`() {
+        let configuration = TestCluster(nodes: 5, options: options).nodes[0].core.configuration
+        let pairs = (3...5).map { NodePair(NodeID(2), NodeID($0)) }
+        #expect(!configuration.canElect(NodeID(2), despite: pairs, silent: []))
+        #expect(configuration.canElect(NodeID(3), despite: pairs, silent: []))
+        #expect(!configuration.canElect(NodeID(3), despite: pairs, silent: [NodeID(4), NodeID(5)]))
+    }
+
     @Test func `bug 40: an unfinished transfer is aborted after one election timeout`() {
         var node = leader()
         node.step(.transferLeadership(target: CoreDriver.two))

@@ -38,22 +38,15 @@ import Testing
     }
 
     private static func withSender(
-        _ names: FakeResolver = FakeResolver(), threads: Int = 2, waitingMax: Int = 1,
-        stuckAfter: TimeAmount = .hours(1),
-        timeout: TimeAmount = .seconds(20), trusting: TLSContext? = nil,
-        _ body: (WebhookSender, ResolverPool) async throws -> Void
+        _ names: FakeResolver = FakeResolver(), timeout: TimeAmount = .seconds(20), trusting: TLSContext? = nil,
+        _ body: (WebhookSender, NameResolver) async throws -> Void
     ) async throws {
-        let pool = ResolverPool(threads: threads, waitingMax: waitingMax, stuckAfter: stuckAfter) {
-            try names.look(up: $0)
+        let resolver = NameResolver {
+            try names.look(up: $0).map { try SocketAddress(packedIPAddress: ByteBuffer(bytes: $0), port: 0) }
         }
-        defer {
-            names.free()
-            pool.stop()
-        }
-        try await body(
-            WebhookSender(
-                loops: MultiThreadedEventLoopGroup.singleton, resolvers: pool, timeout: timeout, trusting: trusting),
-            pool)
+        defer { names.free() }
+        let loops = MultiThreadedEventLoopGroup.singleton
+        try await body(WebhookSender(loops: loops, resolver: resolver, timeout: timeout, trusting: trusting), resolver)
     }
 
     private static func withServer(
@@ -152,7 +145,7 @@ import Testing
                 try await Self.withServer(tls: server, isProxy: true) { port, seen in
                     let proxy = try HTTPProxy("127.0.0.1:\(port)", variable: "HTTPS_PROXY")
                     let sender = WebhookSender(
-                        loops: MultiThreadedEventLoopGroup.singleton, resolvers: pool, trusting: client,
+                        loops: MultiThreadedEventLoopGroup.singleton, resolver: pool, trusting: client,
                         proxy: { _, _ in proxy })
                     let refusal = await sender.send(Self.message, to: "https://hooks.test:\(port)/204").problem
                     #expect(refusal == "'hooks.test' resolves to a loopback address" && seen().isEmpty)
@@ -191,74 +184,39 @@ import Testing
     func lateName() async throws {
         let names = FakeResolver()
         try await Self.withServer { port, seen in
-            try await Self.withSender(names, threads: 1) { patient, pool in
-                // A lookup that has not begun by its deadline is dropped, so a patient send occupies the thread.
-                let occupying = Task { await patient.send(Self.message, to: "https://stuck.example.com/").problem }
-                try await names.bell.wait(for: "the lookup") { names.asked.withLock { $0.count } == 1 }
+            try await Self.withSender(names) { patient, resolver in
                 let sender = WebhookSender(
-                    loops: MultiThreadedEventLoopGroup.singleton, resolvers: pool, timeout: .milliseconds(500))
+                    loops: MultiThreadedEventLoopGroup.singleton, resolver: resolver, timeout: .milliseconds(500))
                 let stuck = await sender.send(Self.message, to: "https://stuck.example.com/").problem
                 #expect(stuck == "the host name was not resolved within 500 ms")
-                // The only resolver thread is busy, so the next lookup waits, times out and is never run.
-                let behind = await sender.send(Self.message, to: "http://localhost:\(port)/204").problem
-                #expect(behind == "the host name was not resolved within 500 ms")
-                // An IP address needs no resolver thread.
-                #expect(await patient.send(Self.message, to: "http://127.0.0.1:\(port)/204").problem == nil)
-                occupying.cancel()
-                _ = await occupying.value
+                #expect(await patient.send(Self.message, to: "http://localhost:\(port)/204").problem == nil)
             }
-            #expect(seen().count == 1 && names.asked.withLock { $0 } == ["stuck.example.com"])
+            #expect(seen().count == 1)
         }
     }
 
-    @Test("lookups of one name share a thread, the queue is bounded, and a stuck pool fails fast")
+    @Test("the names of subscribers cannot take all of the resolver's threads")
     func bounds() async throws {
-        let names = FakeResolver()
-        try await Self.withSender(names, threads: 2, waitingMax: 1) { sender, pool in
-            // Unlike a send in a task, this has joined the pool when it returns.
-            func resolve(_ host: String) -> EventLoopFuture<[[UInt8]]> {
-                let promise = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: [[UInt8]].self)
-                _ = pool.resolve(host: host, promise)
-                return promise.futureResult
+        try await Self.withSender { sender, resolver in
+            let loop = MultiThreadedEventLoopGroup.singleton.any()
+            for number in 0..<WebhookSender.lookupsMax {
+                _ = resolver.addresses(of: "stuck\(number).example.com", on: loop, within: .zero)
             }
-            var lookups = (0..<5).map { _ in resolve("stuck1.example.com") }
-            try await names.bell.wait(for: "one lookup") { names.asked.withLock { $0.count } == 1 }
-            lookups.append(resolve("stuck2.example.com"))
-            try await names.bell.wait(for: "two lookups") { names.asked.withLock { $0.count } == 2 }
-            // Two more lookups need a thread, but only one may wait.
-            lookups.append(resolve("stuck3.example.com"))
-            let refused = await sender.send(Self.message, to: "https://stuck4.example.com/").problem
-            #expect(refused == "cannot resolve 'stuck4.example.com': 1 other names are waiting for a resolver thread")
-            names.free()
-            for lookup in lookups {
-                #expect(try await lookup.get() == [[127, 0, 0, 1]])
-            }
-            #expect(names.asked.withLock { $0 } == (1...3).map { "stuck\($0).example.com" })
-        }
-        let stuckNames = FakeResolver()
-        try await Self.withSender(stuckNames, threads: 1, waitingMax: 9, stuckAfter: .zero) { sender, _ in
-            async let first = sender.send(Self.message, to: "https://stuck1.example.com/").problem
-            try await stuckNames.bell.wait(for: "one lookup") { stuckNames.asked.withLock { $0.count } == 1 }
-            let second = await sender.send(Self.message, to: "https://example.com/").problem
-            #expect(second == "cannot resolve 'example.com': all 1 resolver threads are stuck resolving other names")
-            stuckNames.free()
-            #expect(await first?.hasSuffix("resolves to a loopback address") == true)
+            let refused = await sender.send(Self.message, to: "https://example.com/").problem
+            #expect(refused == "cannot look up 'example.com' while the lookups of 64 other names hang")
+            let others = try await resolver.addresses(of: "peer", on: loop, within: .hours(1)).get()
+            #expect(others.count == 1)
         }
     }
 
-    @Test("a send stuck in a lookup ends at once when it is cancelled or its pool stops")
+    @Test("a send stuck in a lookup ends at once when it is cancelled")
     func cancelled() async throws {
         let names = FakeResolver()
-        try await Self.withSender(names, threads: 1) { sender, pool in
+        try await Self.withSender(names) { sender, _ in
             let sending = Task { await sender.send(Self.message, to: "https://stuck.example.com/").problem }
             try await names.bell.wait(for: "the lookup") { names.asked.withLock { $0.count } == 1 }
             sending.cancel()
             #expect(await sending.value == "this node is stopping")
-            let waiting = Task { await sender.send(Self.message, to: "https://stuck.example.com/").problem }
-            pool.stop()
-            #expect(await waiting.value?.hasSuffix("this node is stopping") == true)
-            #expect(
-                await sender.send(Self.message, to: "https://b.example.com/").problem?.hasSuffix("is stopping") == true)
         }
     }
 

@@ -197,8 +197,7 @@ public actor MemoryClient {
         }
         // Another call may have started connecting while this one was suspended. Share its connection.
         if let slot = slots[index] { return (try await opened(slot, index: index), true) }
-        var limits = options.limits
-        limits.connectTimeoutMilliseconds = min(limits.connectTimeoutMilliseconds, options.callTimeoutMilliseconds)
+        let limits = options.limits.capped(atMilliseconds: options.callTimeoutMilliseconds)
         let slot = HTTPConnection.connect(to: endpoints[index], on: eventLoop, limits: limits)
         slots[index] = slot
         return (try await opened(slot, index: index), true)

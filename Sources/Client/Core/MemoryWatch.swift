@@ -198,7 +198,7 @@ public actor MemoryWatch: AsyncSequence, AsyncIteratorProtocol {
             options.attemptTimeoutMilliseconds, options.callTimeoutMilliseconds / Int64(client.endpoints.count))
         let deadline = ContinuousClock.now + .milliseconds(timeout)
         var limits = options.limits
-        limits.connectTimeoutMilliseconds = Swift.min(limits.connectTimeoutMilliseconds, timeout)
+        limits = limits.capped(atMilliseconds: timeout)
         do {
             let connection = try await HTTPConnection.connect(to: endpoint, on: client.eventLoop, limits: limits).get()
             let stream = try await StreamedResponse(message, on: connection)

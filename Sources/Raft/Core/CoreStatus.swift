@@ -72,6 +72,8 @@ public struct CoreStatus: Hashable, Sendable {
     public var disconnectedPairs: [NodePair] = []
     /// The applied index of the slowest working voter, or nil if all of them keep up. `RaftNode` sets it.
     public var laggingIndex: LogIndex?
+    /// Whether this follower has yet to apply what its leader had applied several seconds ago. `RaftNode` sets it.
+    public var isFarBehind = false
 }
 
 extension RaftCore {

@@ -24,6 +24,8 @@ public enum Input: Hashable, Sendable {
     /// Disk space has become low (true) or recovered (false). While it is low, the node rejects new entries but still
     /// votes and handles messages.
     case storageLow(Bool)
+    /// The voters that respond to this leader, but cannot connect to each other. It affects only the choice of a successor.
+    case disconnected([NodePair])
     /// The write `sequence` of `Effect.persist` and all before it are durable.
     case persisted(sequence: UInt64)
     /// The state machine has applied all entries through this index.

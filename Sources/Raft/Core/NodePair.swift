@@ -14,3 +14,11 @@ public struct NodePair: Hashable, Sendable, Comparable {
         (left.lower, left.higher) < (right.lower, right.higher)
     }
 }
+
+extension Configuration {
+    /// Returns false if a voter's broken links leave it without a quorum of the members that respond.
+    public func canElect(_ voter: NodeID, despite disconnected: [NodePair], silent: [NodeID]) -> Bool {
+        guard disconnected.contains(where: { $0.contains(voter) }) else { return true }
+        return hasQuorum { !silent.contains($0) && !disconnected.contains(NodePair(voter, $0)) }
+    }
+}

@@ -1,6 +1,8 @@
 // Leadership transfer (thesis §3.10): on request, to a voter with higher priority, or because this node can no longer
 // lead effectively.
 //
+// The leader chooses only a voter that would cut off no other. A named voter must at least reach a majority.
+//
 // Every transfer has a deadline, so that a failed one cannot block writes forever (bug 40 in
 // Tests/bug-catalogue.md), and automatic attempts are rate limited. The leader must not accept proposals
 // during a transfer, or serve reads under the leader lease in a term in which it started one (bug 47).
@@ -32,7 +34,8 @@ extension RaftCore {
     mutating func startTransfer(to wanted: NodeID?, because reason: StepDownReason) -> Bool {
         guard transfer == nil, let target = wanted ?? bestTransferTarget(), target != nodeID,
             configuration.voters.contains(target), let peerIndex = indexOfPeer(target),
-            peers[peerIndex].work.stall == nil
+            peers[peerIndex].work.stall == nil,
+            configuration.canElect(target, despite: disconnectedPairs, silent: silentMembers)
         else { return false }
         let timeoutTicks = options.electionTimeoutTicks + diskAllowanceTicks
         transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(timeoutTicks))
@@ -49,7 +52,7 @@ extension RaftCore {
         var best: Int?
         for peerIndex in peers.indices {
             guard configuration.voters.contains(peers[peerIndex].peer), isWorking(peerAt: peerIndex),
-                isSuitable(peerIndex),
+                isSuitable(peerIndex), reachesAllVoters(peerAt: peerIndex),
                 !peers[peerIndex].storageIsLow || !ownStatus.isVoter
             else { continue }
             guard let other = best else {
@@ -59,6 +62,10 @@ extension RaftCore {
             if isBetterTarget(peers[peerIndex], than: peers[other]) { best = peerIndex }
         }
         return best.map { peers[$0].peer }
+    }
+
+    private func reachesAllVoters(peerAt peerIndex: Int) -> Bool {
+        !disconnectedPairs.contains { $0.contains(peers[peerIndex].peer) }
     }
 
     private func isBetterTarget(_ one: Progress, than other: Progress) -> Bool {
@@ -131,7 +138,9 @@ extension RaftCore {
         var best: NodeID?
         var bestPriority = configuration.priority(of: nodeID)
         for peerIndex in peers.indices where peers[peerIndex].steadyTicks >= options.electionTimeoutTicks {
-            guard configuration.voters.contains(peers[peerIndex].peer) else { continue }
+            guard configuration.voters.contains(peers[peerIndex].peer), reachesAllVoters(peerAt: peerIndex) else {
+                continue
+            }
             let priority = configuration.priority(of: peers[peerIndex].peer)
             if priority > bestPriority {
                 best = peers[peerIndex].peer

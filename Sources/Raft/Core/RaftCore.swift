@@ -59,6 +59,8 @@ public struct RaftCore: Sendable {
     /// when it has capacity.
     package internal(set) var refusedForSpace = false
     package internal(set) var storageIsLow = false
+    /// See `Input.disconnected`.
+    package private(set) var disconnectedPairs: [NodePair] = []
     /// How many more small entries this follower accepts although its disk space is low
     /// (`CoreOptions.graceEntriesMax`).
     package internal(set) var graceEntries = 0
@@ -172,6 +174,7 @@ public struct RaftCore: Sendable {
         case .clock(let nanoseconds): updateClock(nanoseconds)
         case .transferLeadership(let target): transferLeadership(to: target)
         case .storageLow(let isLow): storageChanged(isLow: isLow)
+        case .disconnected(let pairs): disconnectedPairs = pairs
         case .persisted(let sequence): writeCompleted(sequence)
         case .applied(let index): applyCompleted(index)
         case .entriesLoaded(let peer, let from, let entries): entriesLoaded(peer: peer, from: from, entries: entries)

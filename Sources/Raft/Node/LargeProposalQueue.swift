@@ -16,7 +16,7 @@ struct LargeProposalQueue {
     private static let bytesMin = 128 << 10
     /// Two entries always fit, so that one is replicated while the other is applied. More fit within these bytes.
     private static let unappliedBytesMax = 1 << 20
-    /// The write's timeout is running, and a voter may hang for longer before it counts as stalled.
+    /// The write's timeout is running. Only a slow majority holds it this long.
     private static let holdNanosecondsMax: UInt64 = 3_000_000_000
 
     private var held: [Held] = []

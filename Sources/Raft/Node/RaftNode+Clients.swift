@@ -77,6 +77,7 @@ extension RaftNode {
             status.stalledMembers = heartbeat.stalledMembers
             status.disconnectedPairs = heartbeat.disconnectedPairs
             status.laggingIndex = heartbeat.laggingIndex
+            status.isFarBehind = status.applied < appliedByLeader.value
         }
         return status
     }

@@ -1,6 +1,10 @@
 // What each node knows about the other voters: which of them cannot connect to each other, and how far the slowest has
 // applied the log. Followers report in their heartbeat replies, and the leader sums that up in its heartbeats.
 //
+// **A minority never makes the majority wait for more than about a second.** A voter sets the pace of large writes only
+// while it has applied what a majority had applied a second ago. One that falls further behind, for whatever reason, is
+// left to catch up, and soon refuses the reads that would wait for that.
+//
 // It decides only what is reported and when large writes enter the log. Safety must never depend on it.
 //
 // A leader below protocol version 9 names no unconnected pairs. A follower below it sends no pings and no reports, so a
@@ -15,6 +19,22 @@ struct VoterWaiter: Sendable {
 extension RaftNode {
     /// How long a voter that has returned may take to connect to the others: the longest delay before a dial, and that dial.
     private static let reconnectionNanoseconds: UInt64 = 2_000_000_000
+
+    static let paceDelayNanoseconds: UInt64 = 1_000_000_000
+    /// A read on a follower that is this far behind its leader would hardly meet its timeout.
+    static let farBehindNanoseconds: UInt64 = 3_000_000_000
+
+    /// `CoreStatus.isFarBehind`, without a copy of the status. Thread-safe.
+    public var isFarBehind: Bool { statusCell.withLock { $0.core.isFarBehind } }
+
+    /// Call it with every tick.
+    func recordProgress() {
+        guard core.configuration.members.count > 1 else { return }
+        let now = clock.monotonicNanoseconds()
+        appliedByMajority.record(core.role == .leader ? indexAppliedByMajority : .zero, nowNanoseconds: now)
+        let heartbeat = core.role == .follower ? lastHeartbeat?.body : nil
+        appliedByLeader.record(heartbeat?.state.index ?? .zero, nowNanoseconds: now)
+    }
 
     /// Calls `complete` as soon as no working voter lags below `index`, which is usually at once. Thread-safe.
     public func waitForLaggingVoters(toApply index: LogIndex, _ complete: @escaping @Sendable () -> Void) {
@@ -58,7 +78,7 @@ extension RaftNode {
     }
 
     /// A report by either side is enough, because an election needs both directions.
-    private var reportedPairs: [NodePair] {
+    var reportedPairs: [NodePair] {
         guard lastReplies.values.contains(where: { !$0.disconnectedPeers.isEmpty }) else { return [] }
         let silent = core.silentMembers
         func isRespondingVoter(_ node: NodeID) -> Bool {
@@ -76,16 +96,24 @@ extension RaftNode {
     /// Leader only: the applied index of the slowest voter that lags.
     var laggingIndex: LogIndex? { lowestAppliedIndex(of: core.laggingVoters) }
 
-    /// Leader only: the index that all working voters have applied.
+    /// Leader only: the index that all working voters which set the pace have applied.
     var indexAppliedByWorkingVoters: LogIndex? {
         let faulty = core.silentMembers + core.stalledMembers.map(\.id)
         return lowestAppliedIndex(of: core.configuration.voters.filter { !faulty.contains($0) })
     }
 
-    /// A voter of an older release may report no index.
+    /// Leaves out the voters that no longer set the pace. One of an older release may report no index.
     private func lowestAppliedIndex(of voters: [NodeID]) -> LogIndex? {
-        voters.compactMap { $0 == nodeID ? machine.appliedPosition().position.index : lastReplies[$0]?.state.index }
-            .filter { $0 > .zero }.min()
+        voters.map(appliedIndex).filter { $0 > .zero && $0 >= appliedByMajority.value }.min()
+    }
+
+    private var indexAppliedByMajority: LogIndex {
+        let indexes = core.configuration.voters.map(appliedIndex).sorted(by: >)
+        return indexes.isEmpty ? .zero : indexes[indexes.count / 2]
+    }
+
+    private func appliedIndex(of voter: NodeID) -> LogIndex {
+        voter == nodeID ? machine.appliedPosition().position.index : lastReplies[voter]?.state.index ?? .zero
     }
 }
 

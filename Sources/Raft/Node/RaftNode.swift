@@ -49,6 +49,7 @@ public final class RaftNode: @unchecked Sendable {
     let fail: @Sendable (String) -> Void
     /// The committed configuration at startup, which `start` reports to the observers.
     private let committedAtStart: Configuration
+    private let hasFullSegmentAtStart: Bool
     private(set) var logWriter: LogWriter
     private(set) var applier: Applier
     private let compactionFloor: CompactionFloor
@@ -64,6 +65,10 @@ public final class RaftNode: @unchecked Sendable {
     private(set) var lastReplies: [NodeID: HeartbeatReply] = [:]
     /// On the leader, when each follower was last silent for an election timeout.
     var lastSilenceNanoseconds: [NodeID: UInt64] = [:]
+    /// On the leader, the index that a voter must have applied to set the pace.
+    var appliedByMajority = DelayedIndex(delayNanoseconds: RaftNode.paceDelayNanoseconds)
+    /// On a follower, the index below which it is far behind.
+    var appliedByLeader = DelayedIndex(delayNanoseconds: RaftNode.farBehindNanoseconds)
     var nextReclaimNanoseconds: UInt64 = 0
     private var nextHousekeepingNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
@@ -124,6 +129,7 @@ public final class RaftNode: @unchecked Sendable {
         self.sender = SnapshotSender(
             firstIdentifier: UInt64(run) << 32 | 1, limits: SnapshotSender.Limits(options))
         self.statusCell = Mutex(PublishedStatus(core: core.status, contactNanoseconds: 0))
+        self.hasFullSegmentAtStart = started.wal.segmentCount > 1
         let sink = CoreEventSink(mailbox: mailbox)
         self.eventSink = sink
         self.logWriter = LogWriter(
@@ -148,6 +154,8 @@ public final class RaftNode: @unchecked Sendable {
     /// Starts the tick timer. Messages may be delivered from now on.
     public func start() {
         queues.log.submit { [logWriter] in logWriter.prepareSpare() }
+        // The count of bytes until the next checkpoint begins at zero, so short runs would never compact the log.
+        if hasFullSegmentAtStart { applier.submit([.checkpoint]) }
         queues.core.submit { [self] in committed(committedAtStart) }
         scheduleTick(after: options.tickNanoseconds, timer: 0)
     }
@@ -246,6 +254,9 @@ public final class RaftNode: @unchecked Sendable {
             if input == .tick {
                 statusChanged = true
                 for notice in unawaited?.tick() ?? [] { transport.send(notice) }
+                recordProgress()
+                let pairs = core.role == .leader ? reportedPairs : []
+                if pairs != core.disconnectedPairs { inputs.append(.disconnected(pairs)) }
             }
             if case .storageLow(let isLow) = input { handleDiskSpaceChange(isLow) }
             inputs.append(input)

@@ -5,7 +5,7 @@ struct DialAddresses: Hashable {
     /// The address on this node's command line. It comes first, so that a cluster whose machines have all moved can
     /// start, but it may have a typo.
     var named: PeerAddress?
-    /// The address in the cluster's configuration.
+    /// The address in the cluster's configuration, or its replacement if this node has moved together with the peer.
     var configured: PeerAddress
     /// The address in the peer's hello. The peer may have moved, or may advertise a name that only its machine resolves.
     var advertised: PeerAddress?

@@ -123,22 +123,28 @@ final class PeerLink {
         refusal = nil
         rejection = nil
         let address = core.options.addressOverrides[statistics.address] ?? statistics.address
-        SocketOptions.dialling(ClientBootstrap(group: core.eventLoop), options: core.options)
-            .connect(host: address.host, port: address.port).assumeIsolated().whenComplete { result in
-                switch result {
-                case .success(let channel):
-                    guard self.generation == mine, case .dialling = self.phase else {
-                        channel.close(promise: nil)
-                        return
-                    }
-                    self.greet(channel)
-                case .failure(let error):
-                    guard self.generation == mine, case .dialling = self.phase else { return }
-                    self.problem = ConnectFailure.text(for: error)
-                    self.isUnanswered = true
-                    self.closed(generation: mine)
+        // A slower lookup is reported, and the other addresses get their turn. A later dial takes its result.
+        let lookupTimeout = TimeAmount.milliseconds(Int64(core.options.connectTimeoutMilliseconds))
+        let dialled = NameResolver.shared.connect(
+            host: address.host, port: address.port, on: core.eventLoop, lookupTimeout: lookupTimeout
+        ) { [loop = core.eventLoop, options = core.options] in
+            SocketOptions.dialling(ClientBootstrap(group: loop), options: options)
+        }
+        dialled.assumeIsolated().whenComplete { result in
+            switch result {
+            case .success(let channel):
+                guard self.generation == mine, case .dialling = self.phase else {
+                    channel.close(promise: nil)
+                    return
                 }
+                self.greet(channel)
+            case .failure(let error):
+                guard self.generation == mine, case .dialling = self.phase else { return }
+                self.problem = ConnectFailure.text(for: error)
+                self.isUnanswered = true
+                self.closed(generation: mine)
             }
+        }
     }
 
     /// Takes the peer's current addresses. Returns false if it has moved, so that the link must be replaced.

@@ -117,7 +117,9 @@ extension TransportCore {
 
     private func addresses(of node: NodeID) -> DialAddresses? {
         guard let configured = peers[node] else { return learned[node].map { DialAddresses(configured: $0) } }
-        return DialAddresses(named: named[node], configured: configured, advertised: advertisedByPeers[node])
+        let known = moved[node, default: configured]
+        guard let usable = known ?? advertisedByPeers[node] else { return nil }
+        return DialAddresses(named: named[node], configured: usable, advertised: advertisedByPeers[node])
     }
 
     /// Returns true for a configured peer, or for a node that has an inbound connection and has not been removed.

@@ -35,6 +35,8 @@ final class TransportCore {
     var peers: [NodeID: PeerAddress]
     /// The addresses that the command line gives for members. They never change who is a member.
     let named: [NodeID: PeerAddress]
+    /// The addresses that replace those of the configuration, or nil for a peer that has none.
+    let moved: [NodeID: PeerAddress?]
     /// The addresses of nodes that connected but are not in `peers`. They are needed to respond to a leader that this
     /// node's configuration does not include yet. Bounded by `learnedPeersMax`.
     var learned: [NodeID: PeerAddress] = [:]
@@ -62,7 +64,8 @@ final class TransportCore {
 
     init(
         admission: PeerAdmission, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
-        named: [NodeID: PeerAddress], runs: PeerRuns?, security: PeerSecurity?, eventLoop: any EventLoop,
+        named: [NodeID: PeerAddress], moved: [NodeID: PeerAddress?], runs: PeerRuns?, security: PeerSecurity?,
+        eventLoop: any EventLoop,
         options: TCPOptions, logger: Logger
     ) {
         self.runs = runs
@@ -72,6 +75,7 @@ final class TransportCore {
         self.advertised = advertised
         self.peers = peers
         self.named = named
+        self.moved = moved
         self.eventLoop = eventLoop
         self.options = options
         self.logger = logger

@@ -48,7 +48,8 @@ public final class HTTPFleetTransport: FleetTransport {
                 break
             }
             do {
-                let response = try await attempt(request, to: address, until: deadline, unless: shouldAbandon)
+                let response = try await attempt(
+                    request, to: address, until: deadline, hasAlternative: candidates.count > 1, unless: shouldAbandon)
                 if response.header(ShardResponse.wrongNodeHeader) == nil { return response }
                 causes.append("\(address): it belongs to another shard or fleet")
             } catch {
@@ -67,15 +68,16 @@ public final class HTTPFleetTransport: FleetTransport {
     }
 
     /// Sends a request to one node, and probes that node while it is silent.
+    /// - Parameter hasAlternative: Whether another node could be tried instead of waiting for a slow name.
     /// - Parameter shouldAbandon: Whether to stop waiting before the deadline.
     private func attempt(
-        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant,
+        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant, hasAlternative: Bool,
         unless shouldAbandon: () -> Bool
     ) async throws(ExchangeError) -> ShardResponse {
         let start = ContinuousClock.now
         var nextProbe = request.isPrompt ? Self.promptSilence : Self.pollSilence
         do {
-            return try await roundTrip(request, to: address, until: deadline) {
+            return try await roundTrip(request, to: address, until: deadline, hasAlternative: hasAlternative) {
                 if case let silence = ContinuousClock.now - start, silence >= nextProbe {
                     nextProbe = silence + min(silence, Self.pollSilence)
                     probe(address)
@@ -105,7 +107,9 @@ public final class HTTPFleetTransport: FleetTransport {
 
     /// Uses an idle connection to the node if there is one, and a new one otherwise.
     private func roundTrip(
-        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant, keepsWaiting: () -> Bool
+        _ request: ShardRequest, to address: String, until deadline: ContinuousClock.Instant,
+        hasAlternative: Bool = false,
+        keepsWaiting: () -> Bool
     ) async throws(ExchangeError) -> ShardResponse {
         func exchange(on connection: HTTPConnection) async throws(ExchangeError) -> ShardResponse {
             let exchange = ShardExchange(connection, client: request.client) { [pool] in pool.keep($0, to: address) }
@@ -120,15 +124,16 @@ public final class HTTPFleetTransport: FleetTransport {
                 else { throw error }
             }
         }
-        return try await exchange(on: connect(to: address, until: deadline))
+        return try await exchange(on: connect(to: address, until: deadline, hasAlternative: hasAlternative))
     }
 
     private func connect(
-        to address: String, until deadline: ContinuousClock.Instant
+        to address: String, until deadline: ContinuousClock.Instant, hasAlternative: Bool
     ) async throws(ExchangeError) -> HTTPConnection {
-        var limits = HTTPConnection.Limits()
         let left = Int64((deadline - .now) / .milliseconds(1))
-        limits.connectTimeoutMilliseconds = max(1, min(limits.connectTimeoutMilliseconds, left))
+        var limits = HTTPConnection.Limits().capped(atMilliseconds: max(1, left))
+        // The lookup goes on meanwhile, and serves the next request.
+        if hasAlternative { limits.lookupTimeoutMilliseconds = limits.connectTimeoutMilliseconds }
         do {
             var endpoint = try Endpoint(parsing: address, trust: trust)
             endpoint.allowsProxy = false

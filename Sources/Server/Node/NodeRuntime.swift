@@ -28,7 +28,6 @@ struct NodeRuntime {
     let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let readers = ReadScheduler(threads: readThreadCount)
-    let resolvers = ResolverPool()
     let leaders = LeaderMonitor()
     let leaseTimer = LeaseTimer()
     /// Signalled after a commit, a change of leader, members, models or data files, and at least every
@@ -58,7 +57,7 @@ struct NodeRuntime {
         self.certificates = certificates
         self.logger = logger
         gossip = Self.makeGossipDriver(
-            configuration, disk: directory.logDisk, resolvers: resolvers, loop: clientLoops.next(), logger: logger)
+            configuration, disk: directory.logDisk, loop: clientLoops.next(), logger: logger)
         let loop = raftLoops.next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()
@@ -73,7 +72,7 @@ struct NodeRuntime {
             incarnation: directory.identity.incarnation, advertised: configuration.bootstrap.address,
             committed: replicated ?? configuration.bootstrap.configuration,
             joinedIdentity: configuration.bootstrap.identity, initialMembers: directory.initialMembers, peers: seeds,
-            named: configuration.peersWereNamed && !configuration.bootstrap.isJoining ? seeds : [:], runs: runs,
+            named: configuration.namedPeers, moved: directory.movedPeers.addresses, runs: runs,
             security: certificates.forNodes, eventLoop: loop, options: configuration.transportOptions, logger: logger)
         // Connect to all current members, not only the initial ones, so that each can check whether this data directory
         // was replaced by an older copy.
@@ -258,7 +257,7 @@ struct NodeRuntime {
 
     func makeWebhooks(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> WebhookDispatcher {
         WebhookDispatcher(
-            service: service, isLeader: { node.status.role == .leader }, loops: clientLoops, resolvers: resolvers,
+            service: service, isLeader: { node.status.role == .leader }, loops: clientLoops,
             counters: service.context.webhooks,
             clock: clusterClock, logger: logger)
     }
@@ -299,7 +298,9 @@ struct NodeRuntime {
             removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger)
         // Each watcher holds a connection, and other requests need some too.
         options.watchersMax = min(options.watchersMax, listener.connectionsMax / 2)
-        options.unreadiness = { await service.unreadiness() }
+        options.unreadiness = { [certificates] in
+            certificates.hasExpired ? .certificateExpired : await service.unreadiness()
+        }
         options.leaseTimer = leaseTimer
         options.shardAddresses = gossip
         options.sharedIndex = configuration.sharedIndex?.client()
@@ -334,7 +335,6 @@ struct NodeRuntime {
     /// Shuts down all components. Call it after the Raft node and the background jobs have stopped.
     func stop() async throws {
         await transport.stop()
-        resolvers.stop()
         threads.stop()
         await readers.stop()
         store.close()

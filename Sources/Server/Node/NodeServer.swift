@@ -71,7 +71,8 @@ public final class NodeServer: Sendable {
             store.close()
             return .refused(StopReason.removedText)
         }
-        for note in try directory.reconcile(configuration, replicated: replicated) { logger.warning("\(note)") }
+        let notes = try directory.reconcile(configuration, replicated: replicated)
+        for note in notes + directory.movedPeers.warnings { logger.warning("\(note)") }
         // Open the log only now, so that a crash at any point never leaves a log without a bootstrap record.
         let logDisk = ObservedDisk(directory.logDisk, syncs: directory.logSyncs)
         let started = try NodeRecovery.open(
@@ -103,7 +104,7 @@ public final class NodeServer: Sendable {
         }
         defer { for task in background { task.cancel() } }
         store.startVerifyingVectors()
-        let end = try await serve(listeners, node, until: stopSignal ?? TerminationSignal.stream(), ending)
+        let end = try await serve(listeners, service, until: stopSignal ?? TerminationSignal.stream(), ending)
         logger.info("stopping")
         if end == .stopped { await service.touches.drain() }
         for task in background { task.cancel() }
@@ -203,7 +204,7 @@ public final class NodeServer: Sendable {
     }
 
     private func serve(
-        _ listeners: [HTTPServer], _ node: RaftNode, until stopSignal: AsyncStream<Void>,
+        _ listeners: [HTTPServer], _ service: ReplicatedMemoryService, until stopSignal: AsyncStream<Void>,
         _ ending: StopSignal
     ) async throws -> StopReason {
         try await withThrowingTaskGroup(of: StopReason?.self) { group in
@@ -221,8 +222,10 @@ public final class NodeServer: Sendable {
             // The first task to finish stops the others: a signal, the cluster, or a listener that failed to bind.
             let end = try await group.next() ?? nil
             ending.beginStopping()
-            if end == .removed { try await leave(node) }
-            if end == .stopped { try await drain(node) }
+            if end == .removed { try await leave(service.node) }
+            if end == .stopped { try await drain(service.node) }
+            service.mediumWrites.close()
+            service.largeWrites.close()
             // In-flight requests get a grace period, so that a stalled client cannot keep the node running.
             group.addTask {
                 for http in listeners { try await http.stop() }

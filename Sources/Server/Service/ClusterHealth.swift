@@ -114,6 +114,7 @@ public enum Unreadiness: String, Sendable, CaseIterable {
     case noLeader = "no_leader"
     case catchingUp = "catching_up"
     case replaced
+    case certificateExpired = "certificate_expired"
     /// The node is working, but a backlog keeps it more than a second behind. Load delays all nodes at once, so a
     /// prober may choose to accept this.
     case busy
@@ -128,6 +129,8 @@ public enum Unreadiness: String, Sendable, CaseIterable {
         case .noLeader:
             "this node knows no leader with a working majority; check that the nodes run, and their disks and network"
         case .replaced: "the fleet no longer lists this cluster as a shard; use a node of the fleet"
+        case .certificateExpired:
+            "this node's TLS certificate has expired, so new connections to it fail; see `mneme certs renew`"
         case .catchingUp: "this node cannot confirm that it has the latest writes yet; use another node until it has"
         case .busy: "this node is working through a backlog of writes; /readyz?allow_busy=true accepts that"
         }

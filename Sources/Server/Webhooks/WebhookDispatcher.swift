@@ -56,9 +56,9 @@ public final class WebhookDispatcher: Sendable {
     /// Creates a dispatcher that delivers over HTTP.
     public convenience init(
         service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, loops: any EventLoopGroup,
-        resolvers: ResolverPool, counters: WebhookCounters, clock: any TimeSource, logger: Logger
+        counters: WebhookCounters, clock: any TimeSource, logger: Logger
     ) {
-        let sender = WebhookSender(loops: loops, resolvers: resolvers)
+        let sender = WebhookSender(loops: loops)
         self.init(service: service, isLeader: isLeader, clock: clock, logger: logger, counters: counters) {
             await sender.send($0, to: $1)
         }

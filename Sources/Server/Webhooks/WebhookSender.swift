@@ -11,7 +11,9 @@ struct WebhookSender: Sendable {
     static let timeout = TimeAmount.seconds(10)
 
     private let loops: any EventLoopGroup
-    private let resolvers: ResolverPool
+    private let resolver: NameResolver
+    /// Subscribers choose the names.
+    static let lookupsMax = 64
     private let timeout: TimeAmount
     private let trust: SystemTrust
     private let proxy: ProxyChoice
@@ -21,14 +23,14 @@ struct WebhookSender: Sendable {
 
     /// - Parameter trusting: The TLS context that verifies `https` subscribers. If nil, the system's CAs are used.
     init(
-        loops: any EventLoopGroup, resolvers: ResolverPool, timeout: TimeAmount = Self.timeout,
+        loops: any EventLoopGroup, resolver: NameResolver = .shared, timeout: TimeAmount = Self.timeout,
         trusting: TLSContext? = nil,
         proxy: @escaping ProxyChoice = { try ProxySettings.ofProcess.proxy(for: $0, isTLS: $1) }
     ) {
         self.proxy = proxy
         trust = SystemTrust(trusting)
         self.loops = loops
-        self.resolvers = resolvers
+        self.resolver = resolver
         self.timeout = timeout
     }
 
@@ -62,14 +64,10 @@ struct WebhookSender: Sendable {
     }
 
     private func addresses(of target: WebhookTarget, _ attempt: Attempt) -> EventLoopFuture<[[UInt8]]> {
-        let promise = attempt.loop.makePromise(of: [[UInt8]].self)
-        if let literal = target.literal {
-            promise.succeed([literal])
-        } else {
-            let cancel = resolvers.resolve(host: target.host, promise)
-            attempt.result.futureResult.whenComplete { _ in cancel() }
-        }
-        return promise.futureResult
+        if let literal = target.literal { return attempt.loop.makeSucceededFuture([literal]) }
+        // The attempt's own deadline comes first.
+        return resolver.addresses(of: target.host, on: attempt.loop, within: timeout * 2, runningMax: Self.lookupsMax)
+            .map { $0.compactMap(\.packedIPAddress) }
     }
 
     /// Connects to the first of `addresses` that accepts the connection. `localhost` often resolves to `::1` first,
@@ -183,6 +181,17 @@ struct WebhookSender: Sendable {
                 promise.fail(WebhookTarget.Problem(description: "the connection was closed without a response"))
             case .failure(let error): promise.fail(error)
             }
+        }
+    }
+}
+
+extension SocketAddress {
+    /// The 4 or 16 bytes of an IP address.
+    fileprivate var packedIPAddress: [UInt8]? {
+        switch self {
+        case .v4(let found): withUnsafeBytes(of: found.address.sin_addr) { Array($0) }
+        case .v6(let found): withUnsafeBytes(of: found.address.sin6_addr) { Array($0) }
+        case .unixDomainSocket: nil
         }
     }
 }

@@ -19,8 +19,10 @@ public final class HTTPConnection: Sendable {
         public var responseBytesMax: Int
         /// The maximum number of requests that may wait behind the one in flight.
         public var queuedRequestsMax: Int
-        /// The timeout for the TCP handshake.
+        /// The timeout for the TCP handshake. It begins after the lookup of the host's name.
         public var connectTimeoutMilliseconds: Int64
+        /// The timeout for that lookup. The system's resolver waits 5 s for each name server that is down.
+        package var lookupTimeoutMilliseconds: Int64 = 20_000
         /// If false, a response is complete as soon as its head arrives, and the connection is then closed.
         public var readsBody = true
         public init(
@@ -30,6 +32,14 @@ public final class HTTPConnection: Sendable {
             self.responseBytesMax = responseBytesMax
             self.queuedRequestsMax = queuedRequestsMax
             self.connectTimeoutMilliseconds = connectTimeoutMilliseconds
+        }
+
+        /// Returns these limits for a caller that has only so much time left.
+        package func capped(atMilliseconds milliseconds: Int64) -> Limits {
+            var limits = self
+            limits.connectTimeoutMilliseconds = min(connectTimeoutMilliseconds, milliseconds)
+            limits.lookupTimeoutMilliseconds = min(lookupTimeoutMilliseconds, milliseconds)
+            return limits
         }
     }
 
@@ -88,13 +98,15 @@ public final class HTTPConnection: Sendable {
             try handler.codec.install(in: channel.pipeline.syncOperations)
             try channel.pipeline.syncOperations.addHandler(handler)
         }
-        let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(timeout).channelInitializer { channel in
-            channel.eventLoop.makeCompletedFuture {
-                try encrypt(channel, with: proxySecurity)
-                if tunnel == nil { try addHandlers(to: channel) }
+        let dialled = dial(proxy?.endpoint ?? endpoint, on: eventLoop, limits: limits) {
+            ClientBootstrap(group: eventLoop).connectTimeout(timeout).channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try encrypt(channel, with: proxySecurity)
+                    if tunnel == nil { try addHandlers(to: channel) }
+                }
             }
         }
-        return dial(proxy?.endpoint ?? endpoint, with: bootstrap).hop(to: eventLoop).flatMap { channel in
+        return dialled.hop(to: eventLoop).flatMap { channel in
             let ready =
                 tunnel?.openTunnel(to: endpoint, on: channel, within: timeout).flatMapThrowing {
                     try addHandlers(to: channel)
@@ -122,22 +134,22 @@ public final class HTTPConnection: Sendable {
     }
 
     /// Connects the socket. NIO sets `TCP_NODELAY` automatically, except on a Unix socket.
-    private static func dial(_ endpoint: Endpoint, with bootstrap: ClientBootstrap) -> EventLoopFuture<any Channel> {
+    private static func dial(
+        _ endpoint: Endpoint, on loop: any EventLoop, limits: Limits,
+        bootstrap: @escaping @Sendable () -> ClientBootstrap
+    ) -> EventLoopFuture<any Channel> {
         if let path = endpoint.socketPath {
             guard path.utf8.count > 107, let slash = path.lastIndex(of: "/") else {
-                return bootstrap.connect(unixDomainSocketPath: path)
+                return bootstrap().connect(unixDomainSocketPath: path)
             }
             // A socket address holds at most 107 bytes, so refer to the directory through a file descriptor.
             let directory = open(String(path[..<slash]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            return bootstrap.connect(unixDomainSocketPath: "/proc/self/fd/\(directory)\(path[slash...])")
+            return bootstrap().connect(unixDomainSocketPath: "/proc/self/fd/\(directory)\(path[slash...])")
                 .always { _ in release(directory) }
         }
-        do {
-            return bootstrap.connect(to: try SocketAddress(ipAddress: endpoint.host, port: endpoint.port))
-        } catch {
-            // The host is not an IP address, so it must be resolved.
-            return bootstrap.connect(host: endpoint.host, port: endpoint.port)
-        }
+        return NameResolver.shared.connect(
+            host: endpoint.host, port: endpoint.port, on: loop,
+            lookupTimeout: .milliseconds(limits.lookupTimeoutMilliseconds), bootstrap: bootstrap)
     }
 
     /// Whether the connection is still open.
@@ -209,12 +221,7 @@ private func release(_ descriptor: CInt) { if descriptor >= 0 { close(descriptor
 /// Converts connection errors to readable messages.
 package enum ConnectFailure {
     package static func text(for error: any Error) -> String {
-        if let error = error as? NIOConnectionError {
-            if let first = error.connectionErrors.first { return text(for: first.error) }
-            if let dns = error.dnsAError ?? error.dnsAAAAError {
-                return "the name '\(error.host)' does not resolve (\(dns))"
-            }
-        }
+        if let first = (error as? NIOConnectionError)?.connectionErrors.first { return text(for: first.error) }
         if let error = error as? IOError {
             return text(forErrno: error.errnoCode) ?? "\(error)"
         }

@@ -65,8 +65,7 @@ public actor KeptConnection {
 
     private func connection(within time: TimeAmount) async throws -> HTTPConnection {
         if let open, open.isActive { return open }
-        var limits = limits
-        limits.connectTimeoutMilliseconds = min(limits.connectTimeoutMilliseconds, time.nanoseconds / 1_000_000)
+        let limits = limits.capped(atMilliseconds: time.nanoseconds / 1_000_000)
         let connected = try await HTTPConnection.connect(to: endpoint, on: loop, limits: limits, security: security)
             .get()
         open = connected

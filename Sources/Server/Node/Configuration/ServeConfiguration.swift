@@ -24,6 +24,9 @@ public struct ServeConfiguration: Sendable {
     public var bootstrap: BootstrapRecord
     /// Whether `--peer` was given, in which case its members are compared with the cluster's configuration.
     public var peersWereNamed: Bool
+    /// The addresses that `--peer` gives the other nodes. A node that joined later takes them only together with an
+    /// address for itself, since it may also restart with the list of the initial members.
+    var namedPeers: [NodeID: PeerAddress] = [:]
     /// What gives the node its id at a first start, such as `--node-id`.
     private let nodeIDSource: String
     /// The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
@@ -93,6 +96,12 @@ public struct ServeConfiguration: Sendable {
         peersWereNamed = !flags.peers.isEmpty
         nodeIDSource = flags.nodeIDSource
         var record = try Self.resolveBootstrap(flags, found)
+        let listed = try flags.members(storedID: found?.nodeID) ?? []
+        let listedOwn = listed.first { $0.id == record.nodeID }?.address
+        if let listedOwn, record.isJoining, flags.advertise == nil { record.move(to: listedOwn) }
+        for member in listed where member.id != record.nodeID && (listedOwn != nil || flags.advertise != nil) {
+            namedPeers[NodeID(member.id)] = member.address
+        }
         let own = record.ownAddress
         if let own {
             listen = PeerAddress(host: Self.listenHost(flags, dialled: own), port: flags.raftPort ?? own.port)

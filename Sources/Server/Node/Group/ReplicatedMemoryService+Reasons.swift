@@ -19,9 +19,10 @@ extension ReplicatedMemoryService {
 
     /// Explains why a read timed out. A full disk can be the cause: a read waits for entries, and a node that is low on
     /// disk space neither accepts nor applies them.
-    func readTimeoutReason(within milliseconds: Int) -> String {
+    func readTimeoutReason(within milliseconds: Int?) -> String {
         let status = node.status
-        let late = "the read was not served within \(milliseconds) ms"
+        let limit = milliseconds.map { " within \($0) ms" } ?? ""
+        let late = "the read was not served" + limit
         let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
         if isBehind, let space = node.gauges.current.storage, space.isLow {
             return "\(late): this node cannot catch up while its disk \(space.problem); try another node"
@@ -34,11 +35,13 @@ extension ReplicatedMemoryService {
                 + "is nearly full"
         }
         let isHeard = status.silentMembers?.contains(status.nodeID) == false
-        if status.applied < status.commit || (status.role == .follower && isHeard && health.state != .unavailable) {
+        if status.isFarBehind || status.applied < status.commit
+            || (status.role == .follower && isHeard && health.state != .unavailable)
+        {
             let symptom = status.stall.map { ": it \($0.symptom)" } ?? ""
             return "\(late), because this node is behind\(symptom); try another node"
         }
-        return "no majority confirmed the read within \(milliseconds) ms"
+        return "no majority confirmed the read" + limit
     }
 
     func noLeaderReason() -> String {

@@ -236,6 +236,7 @@ final class ReplicatedMemoryService: MemoryService {
     private func confirmed(isLease: Bool, _ timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp {
         let deadline = deadline(timeoutMilliseconds)
         let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
+        if node.isFarBehind { throw .unavailable(reason: readTimeoutReason(within: nil)) }
         while true {
             let now = context.clock.monotonicNanoseconds()
             let result = await barrier(isLease: isLease, timeoutNanoseconds: deadline > now ? deadline - now : 0)

@@ -123,6 +123,11 @@ final class CertificateReloader: Sendable {
 
     // MARK: Reports
 
+    /// Whether clients or other nodes would refuse this node's certificate, or that of its CA, as expired.
+    var hasExpired: Bool {
+        inUse.withLock { $0.contains { $0.key != "federation" && Self.daysLeft($0.value.firstToExpire) < 0 } }
+    }
+
     /// Records a client that still connects without TLS.
     func recordPlainClient(_ source: RequestSource) {
         guard allowsPlainClients, !source.isEncrypted, let address = source.address else { return }

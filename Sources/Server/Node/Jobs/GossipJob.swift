@@ -88,13 +88,17 @@ enum GossipFile {
 
 extension NodeRuntime {
     static func makeGossipDriver(
-        _ configuration: ServeConfiguration, disk: any Disk, resolvers: ResolverPool, loop: any EventLoop,
+        _ configuration: ServeConfiguration, disk: any Disk, loop: any EventLoop,
         logger: Logger
     ) -> GossipDriver {
         let saved = GossipFile.read(from: disk, logger: logger)
         guard !configuration.site.seeds.isEmpty else { return GossipDriver(nodeID: configuration.nodeID, saved: saved) }
         let seeds = Seeds(
-            endpoints: configuration.site.seeds, resolve: { try await resolvers.addresses(of: $0, on: loop) },
+            endpoints: configuration.site.seeds,
+            resolve: {
+                try await NameResolver.shared.addresses(of: $0, on: loop, within: .seconds(5)).get().compactMap(
+                    \.ipAddress)
+            },
             logger: logger)
         return GossipDriver(nodeID: configuration.nodeID, saved: saved, seed: { await seeds.pick() })
     }

@@ -158,6 +158,7 @@ struct MembershipService: ClusterService {
         guard let old = state.leaderID else { throw .unavailable("cannot transfer leadership: no leader is known") }
         let term = state.term
         guard target != old else { return TransferOutcome(leaderID: old, term: term, milliseconds: 0) }
+        try Self.checkLinks(of: target.map { NodeID($0) }, leader: NodeID(old), state)
         var askedAt: UInt64?
         while true {
             let now = backend.nowMilliseconds()
@@ -194,6 +195,21 @@ struct MembershipService: ClusterService {
         guard configuration.voters.contains(NodeID(target)) else {
             throw .conflict("to: node \(target) is not a voter, so it cannot become the leader")
         }
+    }
+
+    /// Refuses at once what the leader would refuse for the broken links between voters.
+    private static func checkLinks(of target: NodeID?, leader: NodeID, _ state: MembershipState) throws(ClusterRefusal)
+    {
+        if state.disconnected.isEmpty { return }
+        let faults = state.health.faults.joined(separator: "; ")
+        if let target {
+            if state.configuration.canElect(target, despite: state.disconnected, silent: state.silent ?? []) { return }
+            throw .conflict(
+                "to: node \(target.rawValue) cannot reach a majority, so it cannot become the leader: \(faults)")
+        }
+        let candidates = state.configuration.voters.filter { $0 != leader && state.isWorking($0) != false }
+        if candidates.contains(where: { voter in !state.disconnected.contains { $0.contains(voter) } }) { return }
+        throw .conflict("node \(leader.rawValue) stays the leader, since any other would cut off a voter: \(faults)")
     }
 
     // MARK: Refusals

@@ -16,6 +16,9 @@ struct DataDirectory {
     /// Whether its node has never voted or held an entry.
     private(set) var isUnused: Bool
 
+    /// It is empty until `reconcile` is called.
+    private(set) var movedPeers = MovedPeers()
+
     /// The members with which the node was first started, or none if it joined.
     var initialMembers: [NodeID] { recorded?.configuration.memberIDs ?? [] }
 
@@ -97,7 +100,9 @@ struct DataDirectory {
             try write(wanted)
             return []
         }
-        if replicated != nil || !configuration.peersWereNamed, let own = wanted.ownAddress,
+        // This comes first, because the new record no longer shows that the node has moved.
+        if !isUnused { try recordMovedPeers(configuration, recorded: recorded, replicated: replicated) }
+        if replicated != nil || wanted.isJoining || !configuration.peersWereNamed, let own = wanted.ownAddress,
             let before = recorded.ownAddress, own != before
         {
             // Save the new address, so that the next start does not need the flag.
@@ -133,6 +138,18 @@ struct DataDirectory {
         ]
     }
 
+    private mutating func recordMovedPeers(
+        _ configuration: ServeConfiguration, recorded: BootstrapRecord, replicated: Configuration?
+    ) throws {
+        let stored = try MovedPeers(disk: logDisk)
+        var moved = stored
+        moved.update(
+            named: configuration.namedPeers, ownAddress: configuration.bootstrap.ownAddress, recorded: recorded,
+            replicated: replicated)
+        if moved != stored { try Self.write(moved.encoded, to: MovedPeers.fileName, disk: logDisk) }
+        movedPeers = moved
+    }
+
     /// Warns if the listen port differs from the advertised one. That is correct behind NAT, but otherwise makes the
     /// node unreachable.
     private func portMismatchWarnings(_ configuration: ServeConfiguration) -> [String] {
@@ -166,10 +183,11 @@ struct DataDirectory {
                 "\(named)" != member.address
             else { continue }
             let known = member.address.isEmpty ? "no address" : member.address
+            let order = movedPeers.addresses[member.id] == nil ? "first" : "only, since both have moved"
             let (who, then) =
                 member.id == identity.nodeID
                 ? ("this node", "the other nodes will be notified")
-                : ("node \(member.id.rawValue)", "this node dials the --peer address first")
+                : ("node \(member.id.rawValue)", "this node dials the --peer address \(order)")
             notes.append("--peer gives \(named) for \(who), but the cluster configuration has \(known): \(then)")
         }
         return notes
@@ -180,12 +198,15 @@ struct DataDirectory {
         recorded = bootstrap
     }
 
-    /// Writes the record atomically, through a temporary file and a rename.
     static func write(_ bootstrap: BootstrapRecord, disk: PosixDisk) throws {
-        let name = BootstrapRecord.fileName
+        try write(bootstrap.encoded(), to: BootstrapRecord.fileName, disk: disk)
+    }
+
+    /// Writes a file atomically, through a temporary file and a rename.
+    private static func write(_ bytes: [UInt8], to name: String, disk: PosixDisk) throws {
         let file = try disk.open("\(name).new", mode: .createIfMissing)
         try file.truncate(toBytes: 0)
-        try file.write(bootstrap.encoded(), atBytes: 0)
+        try file.write(bytes, atBytes: 0)
         try file.sync()
         file.close()
         try disk.rename("\(name).new", to: name)
