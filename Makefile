@@ -42,7 +42,7 @@ MUTANT_SIMULATOR := .build-mutants/release/mneme-sim
 # with `:`.
 BUILD := scripts/build release
 BUILD_MUTANT := scripts/mutants build
-HARNESS_PRODUCTS := mneme,mneme-jepsen,DiskShim,ClockShim
+HARNESS_PRODUCTS := mneme,mneme-jepsen,DiskShim,ClockShim,NameShim
 WITH_PGVECTOR := MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-pgvector
 # The programs of the virtual environment that `scripts/python-environment` creates.
 PYTHON_TOOLS := $(CURDIR)/.build/python/bin

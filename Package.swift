@@ -298,6 +298,7 @@ let faultInjection: [Target] = [
     .target(name: "ShimState", path: "jepsen-like/Shims/ShimState"),
     .target(name: "DiskShim", dependencies: ["ShimState"], path: "jepsen-like/Shims/DiskShim"),
     .target(name: "ClockShim", dependencies: ["ShimState"], path: "jepsen-like/Shims/ClockShim"),
+    .target(name: "NameShim", path: "jepsen-like/Shims/NameShim"),
     .target(name: "PowerLoss", dependencies: ["ShimState"], path: "jepsen-like/Shims/PowerLoss"),
     .executableTarget(
         name: "mneme-jepsen",
@@ -459,6 +460,7 @@ let package = Package(
         .library(name: "MnemeClient", targets: ["MnemeClient"]),
         .library(name: "DiskShim", type: .dynamic, targets: ["DiskShim"]),
         .library(name: "ClockShim", type: .dynamic, targets: ["ClockShim"]),
+        .library(name: "NameShim", type: .dynamic, targets: ["NameShim"]),
     ],
     // The trait is for packages that use `MnemeClient`. The executables of this package always support TLS.
     traits: [.trait(name: "TLS", description: "MnemeClient reaches https endpoints, and links the system's libssl.")],

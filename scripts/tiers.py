@@ -48,6 +48,7 @@ SCRIPTS = {
     "shims": ("push", "jepsen-like/Shims/tests/run"),
     "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
     "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
+    "operations": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/operations.py'),
     "large-lists": ("push", 'python3 Tests/Integration/Recovery/large_lists.py "$MNEME_EXECUTABLE"'),
     "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (
@@ -74,10 +75,11 @@ SCRIPTS = {
 # What a test target or a script suite runs besides `mneme`.
 PROGRAMS = {
     "EndToEndTests": ["DiskShim", "ClockShim"],
-    "faults": ["mneme-jepsen", "DiskShim", "ClockShim"],
+    "faults": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
+    "operations": ["ClockShim", "NameShim"],
     "lies": ["mneme-jepsen"],
     "external-cluster": ["mneme-jepsen"],
-    "slow-start": ["mneme-jepsen", "DiskShim", "ClockShim"],
+    "slow-start": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
     "shared-index": ["mneme-index"],
     "managed-postgres": ["mneme-index"],
 }

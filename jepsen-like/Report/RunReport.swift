@@ -100,12 +100,18 @@ public struct RunReport: Sendable {
     }
 
     private func overview(_ run: RunAnalysis) -> Markup {
+        // As in the checker of availability, the final reads do not count.
+        let end = history.events.firstIndex { $0.process == Event.nemesis && $0.function == "final" } ?? .max
         let durations = DurationQuantiles(
-            run.calls.filter { $0.outcome == .ok }.compactMap { call in
+            run.calls.filter { $0.outcome == .ok && $0.completed < end && $0.function != "event" }.compactMap { call in
                 call.endedNanoseconds.map { $0 - call.invokedNanoseconds }
             })
+        let refused = run.calls.count(where: \.isExpectedRefusal)
+        let refusals: Markup = """
+            <li><strong>\(Format.share(refused, of: run.calls.count))</strong> refused, as the workload expects</li>
+            """
         let shares = Call.Outcome.allInOrder.map { outcome -> Markup in
-            let share = Format.share(run.count(outcome), of: run.calls.count)
+            let share = Format.share(run.count(outcome) - (outcome == .fail ? refused : 0), of: run.calls.count)
             let word: Markup = outcome == .unknown ? Glossary.button(.unknownOutcome) : "\(outcome.word)"
             return "<li><strong>\(share)</strong> \(word)</li>"
         }
@@ -116,6 +122,7 @@ public struct RunReport: Sendable {
             <ul class="figures">
             <li><strong>\(Format.count(run.calls.count))</strong> operations</li>
             \(shares)
+            \(refused > 0 ? refusals : "")
             \(quantiles)
             <li><strong>\(Format.count(run.faults.count))</strong> \(run.faults.count == 1 ? "fault" : "faults")</li>
             </ul>

@@ -45,6 +45,8 @@ public final class MnemeDatabase: Database {
         public var namespaces: NetworkNamespaces?
         /// Whether nodes and clients use TLS.
         public var usesTLS = false
+        /// Whether nodes dial each other by host names, which `shims` resolves.
+        public var dialsNames = false
         public var seed: UInt64 = 1
 
         public init(executable: String, directory: String) {
@@ -154,6 +156,8 @@ public final class MnemeDatabase: Database {
     /// Records that a stopped node has a new identity, which it will read from its data directory on the next start.
     func markAsReplaced(_ nodeIndex: Int) { joins.withLock { $0[nodeIndex, default: 0] += 1 } }
 
+    var hasReplacedNodes: Bool { joins.withLock { !$0.isEmpty } }
+
     /// Returns a name for the node's current membership, such as `n2.1`, which changes whenever the node is replaced.
     func memberName(of nodeIndex: Int) -> String { "\(name(of: nodeIndex)).\(joins.withLock { $0[nodeIndex] ?? 0 })" }
 
@@ -171,12 +175,22 @@ public final class MnemeDatabase: Database {
     }
 
     private func commonArguments(_ nodeIndex: Int) -> [String] {
-        let secured: [String] = tls?.arguments(of: nodeIndex, knownPorts: proxyPorts) ?? []
+        let secured: [String] = tls?.arguments(of: nodeIndex) ?? []
         let advertised: [String] = shardLinks.map { ["--advertise-url", $0.addresses[nodeIndex]] } ?? []
         return [
             "serve", "--data-dir", dataDirectory(of: nodeIndex), "--host", endpoint(of: nodeIndex).host, "--port",
             "\(httpPorts[nodeIndex])", "--raft-port", "\(raftPorts[nodeIndex])", "--exit-with-parent",
-        ] + secured + advertised + options.serveArguments
+        ] + secured + detours(of: nodeIndex) + advertised + options.serveArguments
+    }
+
+    /// The members' addresses are replicated, and so cannot differ per node. `--dial-via` redirects them.
+    private func detours(of nodeIndex: Int) -> [String] {
+        guard proxy != nil, tls != nil || options.dialsNames else { return [] }
+        return nodes.indices.filter { $0 != nodeIndex }.flatMap { other in
+            let host = options.dialsNames ? Shims.hostName(of: other) : "127.0.0.1"
+            let port = tls?.port(Link(nodeIndex, other)) ?? proxyPorts[other]
+            return ["--dial-via", "\(peerAddress(of: other))=\(host):\(port)"]
+        }
     }
 
     private func launch(

@@ -82,7 +82,7 @@ public enum Nemeses {
         ClockNemesis(targetsLeader: true), LastCopiesNemesis(),
         LastCopiesNemesis(.stall), LastCopiesNemesis(.syncError), LastCopiesNemesis(.full),
         LastCopiesNemesis(.damage), LastCopiesNemesis(.newFile),
-        StrangerNemesis(), SilentLogNemesis(), RootDownNemesis(),
+        StrangerNemesis(), CopiedNodesNemesis(), SlowNamesNemesis(), SilentLogNemesis(), RootDownNemesis(),
     ]
     /// Nemeses that make nodes slow for long, and end none. A run with one of them has a `ServiceMonitor`.
     static let lasting: [any Nemesis] = [
@@ -95,14 +95,14 @@ public enum Nemeses {
     static func wantsShims(_ name: String) -> Bool { shimmed.contains(name) || name.hasPrefix("last-copies") }
     private static let shimmed: Set<String> = [
         "clock", "clock-ahead", "disk-full", "sync-error", "disk-stall", "power", "blackout", "cut-election",
-        "install-cut", "crowded-disk", "slow-disks", "hung-minority", "hung-majority",
+        "install-cut", "crowded-disk", "slow-disks", "hung-minority", "hung-majority", "slow-names",
     ]
 
     /// Returns whether the fault needs the proxy, and therefore cannot run with network namespaces.
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
         "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
-        "narrow-link", "narrow-load",
+        "narrow-link", "narrow-load", "copied-nodes", "slow-names",
     ]
 
     /// The faults that make no assumption about the number of Raft groups.

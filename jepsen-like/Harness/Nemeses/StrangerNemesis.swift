@@ -36,7 +36,7 @@ public struct StrangerNemesis: Nemesis {
         ]
         // The certificate comes from the same CA, so only the cluster identity distinguishes the two clusters.
         if let tls = mneme.tls {
-            arguments += tls.arguments(of: nodeIndex, knownPorts: []) + ["--allow-plain", "clients"]
+            arguments += tls.arguments(of: nodeIndex) + ["--allow-plain", "clients"]
         }
         try await mneme.nodes[nodeIndex].kill()
         try stranger.start(NodeProcess.Launch(executable: mneme.options.executable, arguments: arguments))

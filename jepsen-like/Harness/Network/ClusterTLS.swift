@@ -33,7 +33,8 @@ struct ClusterTLS: Sendable {
     /// The environment for `mneme` commands that connect to the cluster.
     var environment: [String: String] { [ClientTrust.variable: clientDirectory] }
 
-    private func port(_ link: Link) -> Int { pairPorts[link.from * nodeDirectories.count + link.to] }
+    /// Call it only in a run with the proxy.
+    func port(_ link: Link) -> Int { pairPorts[link.from * nodeDirectories.count + link.to] }
 
     func listen(_ proxy: FaultProxy, raftPorts: [Int]) async throws(HarnessError) {
         for link in Link.all(of: raftPorts.count) {
@@ -43,13 +44,5 @@ struct ClusterTLS: Sendable {
     }
 
     /// Returns the TLS flags of one node.
-    /// - Parameter knownPorts: The members' advertised ports. They are replicated and so cannot differ per node, which
-    ///   is why `--dial-via` redirects them.
-    func arguments(of nodeIndex: Int, knownPorts: [Int]) -> [String] {
-        var flags = ["--certs", nodeDirectories[nodeIndex]]
-        for (other, known) in knownPorts.enumerated() where other != nodeIndex && !pairPorts.isEmpty {
-            flags += ["--dial-via", "127.0.0.1:\(known)=127.0.0.1:\(port(Link(nodeIndex, other)))"]
-        }
-        return flags
-    }
+    func arguments(of nodeIndex: Int) -> [String] { ["--certs", nodeDirectories[nodeIndex]] }
 }

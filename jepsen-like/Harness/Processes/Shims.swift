@@ -3,17 +3,18 @@ import PowerLoss
 import Randomness
 import ShimState
 
-/// Controls the preload libraries that inject disk and clock faults into the nodes.
+/// Controls the preload libraries that inject faults of disks, clocks and name lookups into the nodes.
 ///
 /// Do not use them with statically linked programs, which would silently run without any faults.
 public struct Shims: Sendable {
     private let diskLibrary: String
     private let clockLibrary: String
+    private let nameLibrary: String
     private let directory: String
     private let isLoaded: Bool
 
     /// - Parameters:
-    ///   - libraries: The directory that contains both libraries, which is that of the harness executable.
+    ///   - libraries: The directory that contains the libraries, which is that of the harness executable.
     ///   - directory: The directory for the shims' state. It must be on the same file system as the nodes' data.
     ///   - isLoaded: Pass false to skip preloading, which tests that the harness notices.
     /// - Throws: If a library is missing.
@@ -21,8 +22,9 @@ public struct Shims: Sendable {
         self.isLoaded = isLoaded
         diskLibrary = "\(libraries)/libDiskShim.so"
         clockLibrary = "\(libraries)/libClockShim.so"
+        nameLibrary = "\(libraries)/libNameShim.so"
         self.directory = directory
-        for library in [diskLibrary, clockLibrary] where !FileManager.default.fileExists(atPath: library) {
+        for library in [diskLibrary, clockLibrary, nameLibrary] where !FileManager.default.fileExists(atPath: library) {
             throw HarnessError("\(library) does not exist: build it with the harness (make chaos does this)")
         }
         try RunDirectory.make(directory)
@@ -37,7 +39,7 @@ public struct Shims: Sendable {
         try RunDirectory.make(diskState(of: nodeIndex))
         guard isLoaded else { return [:] }
         return [
-            "LD_PRELOAD": "\(diskLibrary) \(clockLibrary)",
+            "LD_PRELOAD": "\(diskLibrary) \(clockLibrary) \(nameLibrary)", "NAME_SHIM_STATE": directory,
             DISK_SHIM_DATA_VARIABLE: data, DISK_SHIM_STATE_VARIABLE: diskState(of: nodeIndex),
             CLOCK_SHIM_STATE_VARIABLE: clockState(of: nodeIndex),
         ]
@@ -104,6 +106,26 @@ public struct Shims: Sendable {
             throw HarnessError("the clock of node \(nodeIndex + 1) cannot be read: \(Self.text(code))")
         }
         return (setting, counters)
+    }
+
+    // MARK: Names
+
+    /// A name that resolves to 127.0.0.1 in the nodes.
+    static func hostName(of nodeIndex: Int) -> String { "n\(nodeIndex + 1).test" }
+
+    /// - Parameter milliseconds: The time that each lookup of the node's name takes, or nil for no delay.
+    func setLookupDelay(of nodeIndex: Int, milliseconds: Int?) throws(HarnessError) {
+        let path = "\(directory)/\(Self.hostName(of: nodeIndex))"
+        do {
+            if let milliseconds { return try "\(milliseconds)".write(toFile: path, atomically: true, encoding: .utf8) }
+            if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
+        } catch {
+            throw HarnessError("cannot change \(path): \(error)")
+        }
+    }
+
+    var delayedLookupCount: Int {
+        FileManager.default.contents(atPath: directory + "/delayed")?.count { $0 == UInt8(ascii: "\n") } ?? 0
     }
 
     private static func text(_ code: Int32) -> String { String(cString: strerror(code)) }

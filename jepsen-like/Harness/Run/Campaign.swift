@@ -52,12 +52,13 @@ public struct Campaign: Sendable {
     }
 
     /// Combines every workload with every mix. The `expiry` workload gets no clock faults, because it needs correct
-    /// clocks.
+    /// clocks. `webhooks` gets no copied nodes, which would send its events again.
     public static func cells(workloads: [String], mixes: [FaultMix]) -> [Cell] {
         workloads.flatMap { workload in
             mixes.map { mix in
                 var mix = mix
                 if workload == "expiry" { mix.faults.removeAll { $0 == "clock" } }
+                if workload == "webhooks" { mix.faults.removeAll { $0 == CopiedNodesNemesis.kind } }
                 return Cell(workload: workload, mix: mix)
             }
         }

@@ -22,6 +22,7 @@ public struct FaultMix: Sendable {
         FaultMix(name: "processes", faults: ["kill", "pause", "stop"]),
         FaultMix(name: "neighbours", faults: ["stranger", "silent-log", "transfer"]),
         FaultMix(name: "network", faults: ["partition", "slow", "transfer"]),
+        FaultMix(name: "addresses", faults: ["copied-nodes", "slow-names", "partition"]),
         FaultMix(name: "late", faults: ["late-cut", "stale-leader", "lame-handover"]),
         FaultMix(name: "disks", faults: ["power", "sync-error", "disk-full", "disk-stall"]),
         FaultMix(name: "crowded", faults: ["crowded-disk", "kill", "transfer"]),

@@ -24,7 +24,7 @@ enum HarnessChecker {
             )
         }
         for reader in readers where reader.hasGivenUp {
-            judgement.markUnknown("\(database.name(of: reader.home)) stopped responding during the final reads")
+            judgement.markUnknown("\(database.name(of: reader.home)) did not respond at the end")
         }
         if let final = events.firstIndex(where: { $0.process == Event.nemesis && $0.function == "final" }) {
             let read = Set(calls.filter { $0.invoked > final && $0.outcome == .ok }.compactMap(\.node))

@@ -90,6 +90,7 @@ public struct Run: Sendable {
         let wanted = try Workloads.named(options.workload).serveArguments
         mneme.serveArguments += options.serveArguments + wanted.filter { !options.serveArguments.contains($0) }
         mneme.serveArguments += mesh?.clusterArguments ?? []
+        mneme.dialsNames = options.faults.contains(SlowNamesNemesis.kind)
         mneme.hasSmallDisks = options.smallDisksDataMebibytes != nil
         if options.faults.contains(where: Nemeses.wantsShims) || mneme.hasSmallDisks {
             mneme.shims = try Shims(

@@ -2,12 +2,18 @@ import Client
 import HistoryCheckers
 import JSON
 import Randomness
+import Synchronization
 
 /// One client. It performs one operation at a time, and records each invocation and completion in the history.
 ///
 /// After an operation with an unknown outcome the client takes a new process number, because that operation may still
 /// be in flight. It never retries implicitly.
 public struct Worker: Sendable {
+    /// The index of the node that got the last attempt of the current operation, if that was retried.
+    final class RetryTarget: Sendable {
+        let nodeIndex = Mutex<Int?>(nil)
+    }
+
     /// Above every number that an ordinary client reaches. Each rival has ten numbers from here on.
     private static let firstRivalProcess = 1_000_000
 
@@ -24,6 +30,8 @@ public struct Worker: Sendable {
     private(set) var isFinishing = false
     /// Whether its node did not respond to a final read in time, so that the rest were left out.
     var hasGivenUp = false
+    /// An operation runs on a copy of the client, so they share this.
+    let retryTarget = RetryTarget()
 
     /// - Parameters:
     ///   - count: The total number of clients, which keeps their process numbers distinct.
@@ -70,6 +78,7 @@ public struct Worker: Sendable {
         let result = await action()
         if bed.sabotage == .lateInvocations { bed.recorder.record(event) }
         event.value = .null
+        if let last = retryTarget.nodeIndex.withLock({ $0.take() }) { event.node = bed.database.name(of: last) }
         switch result {
         case .ok(let value, _, let index):
             event.kind = .ok

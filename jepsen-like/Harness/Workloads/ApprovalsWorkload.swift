@@ -50,15 +50,18 @@ public struct ApprovalsWorkload: Workload {
         }
     }
 
-    // MARK: A TTL starts at approval
+    // MARK: An approval stores the requested text, and starts its TTL
 
     private static func requestStore(_ worker: inout Worker) async {
+        let number = worker.bed.uniqueNumber()
+        let (title, content) = (JSONValue.string("plan \(number)"), JSONValue.string("step \(number), for a minute"))
         let body: JSONValue = [
-            "title": .string("plan \(worker.bed.uniqueNumber())"), "content": "for a minute", "namespace": "late",
+            "title": title, "content": content, "namespace": "late",
             "ttl_secs": .integer(ttlSeconds),
         ]
         guard let pending = await worker.writeStep("ask", .post(memories, body))?["pending_id"] else { return }
-        worker.bed.record("asked", ["pending": pending, "at": .integer(UnixSeconds.now)])
+        worker.bed.record(
+            "asked", ["pending": pending, "at": .integer(UnixSeconds.now), "title": title, "content": content])
     }
 
     private static func approveStore(_ worker: inout Worker) async {
@@ -68,14 +71,19 @@ public struct ApprovalsWorkload: Workload {
             let id = result["memory_id"]?.stringValue
         else { return }
         let promise: JSONValue = [
-            "promise": "life", "expects": ["there": true], "least": ["seconds": .integer(ttlSeconds - 1)],
+            "promise": "life",
+            "expects": ["there": true, "title": asked["title"] ?? .null, "content": asked["content"] ?? .null],
+            "least": ["seconds": .integer(ttlSeconds - 1)],
         ]
         await worker.readStep("look", "\(memories)/\(id)", promise) { body in
             let (begin, end) = (
                 UnixSeconds.value(body["memory"]?["created_at"]), UnixSeconds.value(body["memory"]?["expires_at"])
             )
             let seconds = end.integerValue.flatMap { end in begin.integerValue.map { end - $0 } }
-            return ["there": .bool(body["memory"] != nil), "seconds": seconds.map { .integer(Int64($0)) } ?? .null]
+            return [
+                "there": .bool(body["memory"] != nil), "title": body["memory"]?["title"] ?? .null,
+                "content": body["memory"]?["content"] ?? .null, "seconds": seconds.map { .integer(Int64($0)) } ?? .null,
+            ]
         }
     }
 

@@ -23,6 +23,7 @@ extension Worker {
         var mayHaveHappened: String?
         for attempt in 0..<Worker.attemptsMax {
             let next = (nodeIndex + attempt) % bed.database.initialMemberCount
+            retryTarget.nodeIndex.withLock { $0 = attempt > 0 ? next : nil }
             let result = await MnemeDatabase.send(request, on: connection(to: next))
             switch result {
             case .ok, .mismatch: return result

@@ -25,6 +25,11 @@ struct FaultDescription {
         "stranger": FaultDescription(
             "another cluster interfered",
             "A cluster with the same name took over one node's port and connected to another node."),
+        "copied-nodes": FaultDescription(
+            "copies of the nodes ran",
+            "Snapshots of running nodes were started as a second cluster, with new addresses."),
+        "slow-names": FaultDescription(
+            "name lookups were slow", "A dead node's name took seconds to look up, while another node restarted."),
         "silent-log": FaultDescription("log output was blocked", "A node ran with its output on a full pipe."),
         "partition": FaultDescription(
             "the network was partitioned", "Some nodes could not reach others, although all were running."),

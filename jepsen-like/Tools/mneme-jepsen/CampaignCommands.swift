@@ -23,7 +23,7 @@ struct ChaosCommand: AsyncParsableCommand {
         let pairs = [
             ("changes", "outages"), ("list-append", "network"), ("bank", "disks"), ("changes", "copies"),
             ("counter", "late"), ("webhooks", "processes"), ("changes", "decay"), ("watch", "members"),
-            ("leases", "network"), ("history", "disks"), ("erasure", "processes"), ("records", "network"),
+            ("leases", "network"), ("history", "disks"), ("erasure", "processes"), ("records", "addresses"),
             ("register", "slow"), ("set", "hung"), ("counter", "overload"), ("changes", "defaults"),
         ]
         let small = mixes["outages"].map { [Campaign.Cell(workload: "changes", mix: $0, nodes: 3)] } ?? []
