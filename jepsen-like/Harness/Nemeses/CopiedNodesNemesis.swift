@@ -31,6 +31,10 @@ public struct CopiedNodesNemesis: Nemesis {
         try RunDirectory.make(parent)
         let ports = try mappingToolErrors { () throws(ToolError) in try LoopbackPorts.free(2 * running.count) }
         let peers = running.flatMap { ["--peer", "\($0 + 1)=127.0.0.1:\(ports[running.count + $0])"] }
+        // The proxy refuses unknown senders, which would protect the originals from a copy that dials them.
+        let detours = running.flatMap {
+            ["--dial-via", "\(mneme.peerAddress(of: $0))=127.0.0.1:\(mneme.raftPorts[$0])"]
+        }
         let copies = copied.map {
             NodeProcess(name: "the copy of \(mneme.name(of: $0))", logPath: "\(parent)/\($0 + 1).log")
         }
@@ -38,7 +42,7 @@ public struct CopiedNodesNemesis: Nemesis {
             let directory = "\(parent)/\(nodeIndex + 1)"
             try await Self.snapshot(nodeIndex, of: mneme, to: directory)
             var arguments = ["serve", "--exit-with-parent", "--no-embeddings", "--data-dir", directory]
-            arguments += ["--port", "\(ports[nodeIndex])"] + peers + mneme.options.serveArguments
+            arguments += ["--port", "\(ports[nodeIndex])"] + peers + detours + mneme.options.serveArguments
             if let tls = mneme.tls { arguments += tls.arguments(of: nodeIndex) + ["--allow-plain", "clients"] }
             try copy.start(NodeProcess.Launch(executable: mneme.options.executable, arguments: arguments))
         }
