@@ -234,6 +234,7 @@ extension MemoryOperations {
             try await requireSignatures(caller)
             command = .signedImport(SignedImportCommand(signers: batch.signers, rows: move, links: batch.signedLinks))
         } else if batch.rest == ExportExtras() {
+            await waitForFirstLevel(caller)
             let keepsAll = try await hasLevel(FeatureLevel.changeStream, caller)
             command = keepsAll || caller.asAgent != nil ? .mergeRows(merge) : .importRows(rows)
         }
