@@ -348,7 +348,8 @@ let tests: [Target] = [
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
     .testTarget(name: "ClientTests", dependencies: ["Client", "JSON", "TestSupport"]),
     .testTarget(
-        name: "ClusterToolsTests", dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "TestSupport"]),
+        name: "ClusterToolsTests",
+        dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "Randomness", "TestSupport"]),
     .testTarget(name: "CombinationsTests", dependencies: ["Combinations", "Operations"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON", "StoreAccess", "TestSupport"]),
     .testTarget(

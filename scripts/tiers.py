@@ -35,6 +35,7 @@ SCRIPTS = {
     "openapi": ("commit", 'python3 Tests/Integration/ExternalTools/openapi.py "$MNEME_EXECUTABLE"'),
     "command-line": ("push", 'Tests/Integration/CommandLine/run "$MNEME_EXECUTABLE"'),
     "members": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/CommandLine/members.py'),
+    "connections": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/CommandLine/connections.py'),
     "mcp-session": ("push", 'python3 Tests/Integration/MCPSession/session.py "$MNEME_EXECUTABLE" plain'),
     "metrics": (
         "push", 'python3 Tests/Integration/ExternalTools/monitoring.py "$MNEME_EXECUTABLE" --without-prometheus'),

@@ -19,7 +19,9 @@ struct ConsoleBridgeTests {
                 body: Array(parts.map { $0 ?? "-" }.joined(separator: " ").utf8))
         }
         try await withListener(handler: echo) { port, _ in
-            let bridge = ConsoleBridge(apiKey: "own") { Endpoint(host: "127.0.0.1", port: port) }
+            let bridge = ConsoleBridge(options: ClientOptions(apiKey: "own")) {
+                Endpoint(host: "127.0.0.1", port: port)
+            }
             var request = APIRequest(
                 method: "PUT", path: "/a", rawQuery: "b=c", headers: APIHeaders([("if-match", "\"7\"")]),
                 body: Array("{}".utf8))
@@ -50,7 +52,7 @@ struct ConsoleBridgeTests {
             return response
         }
         try await withListener(handler: watch) { port, _ in
-            let bridge = ConsoleBridge(apiKey: nil) { Endpoint(host: "127.0.0.1", port: port) }
+            let bridge = ConsoleBridge(options: ClientOptions(apiKey: nil)) { Endpoint(host: "127.0.0.1", port: port) }
             let reply = await bridge.respond(
                 to: APIRequest(method: "GET", path: "/a", headers: APIHeaders([("x-api-key", bridge.secret)])))
             #expect(reply.text.hasPrefix("first") && reply.headers["content-type"] == "text/event-stream")

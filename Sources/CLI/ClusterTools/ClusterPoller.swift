@@ -10,11 +10,15 @@ public struct ClusterPoller: Sendable {
 
     public let client: MemoryClient
 
-    public init(endpoints: [Endpoint]) {
+    /// Polls nodes that this program has started.
+    public init(endpoints: [Endpoint]) { self.init(MemoryClient(endpoints: endpoints)) }
+
+    /// Polls the nodes of a client, with its key.
+    public init(_ other: MemoryClient) {
         let limits = HTTPConnection.Limits(connectTimeoutMilliseconds: 1000)
-        client = MemoryClient(
-            endpoints: endpoints,
-            options: ClientOptions(attemptTimeoutMilliseconds: 2000, callTimeoutMilliseconds: 2000, limits: limits))
+        var options = ClientOptions(attemptTimeoutMilliseconds: 2000, callTimeoutMilliseconds: 2000, limits: limits)
+        options.useKey(of: other.options)
+        client = MemoryClient(endpoints: other.endpoints, options: options)
     }
 
     /// One node's status, or the reason why it is unavailable.

@@ -133,8 +133,7 @@ public struct ClusterUp: Sendable {
         console.line()
         console.line("  export MNEME_ENDPOINTS=\(list)")
         if case .directory(let path) = endpoints.first?.trust {
-            let quoted = path.replacing("'", with: #"'\''"#)
-            console.line("  export \(ClientTrust.variable)='\(quoted)'")
+            console.line("  export \(ClientTrust.variable)=\(path.quotedShellWord)")
         }
         console.line("  mneme remember \"Any node can store this note\"")
         console.line("  mneme recall \"note\"")

@@ -27,8 +27,10 @@ public struct DigestComparison: Sendable {
     private let limit: Duration
 
     /// - Parameter limit: How long to wait for all nodes to report a common log index.
-    public init(_ endpoints: [Endpoint], within limit: Duration = .seconds(30)) {
-        client = MemoryClient(endpoints: endpoints)
+    public init(
+        _ endpoints: [Endpoint], options: ClientOptions = ClientOptions(), within limit: Duration = .seconds(30)
+    ) {
+        client = MemoryClient(endpoints: endpoints, options: options)
         self.limit = limit
     }
 
@@ -36,7 +38,7 @@ public struct DigestComparison: Sendable {
     /// - Parameter content: Whether to compare table contents even if the digests match. This requires a brief pause in
     ///   writes.
     public func run(content: Bool) async throws(ToolError) -> Report {
-        let results = await ClusterPoller(endpoints: client.endpoints).poll()
+        let results = await ClusterPoller(client).poll()
         if let problem = ClusterStatusView(endpoints: client.endpoints, results: results).clusterProblem {
             return Report(differences: [problem])
         }

@@ -15,7 +15,7 @@ struct AgentChecks {
     /// The stores of the agents, except those that do not answer.
     private(set) var stores: [CaptureChecks.Store] = []
 
-    /// - Parameter environment: The shell's variables, without those of a saved connection.
+    /// - Parameter environment: The shell's variables.
     init(_ environment: [String: String]) async {
         for client in AgentClient.allCases {
             do { try await check(client, environment) } catch {
@@ -40,43 +40,36 @@ struct AgentChecks {
         case .unknown: break
         case .personal(let directory): stores.append(.personal(PersonalDirectory(path: directory)))
         case .nodes(let endpoints):
-            var started = entry
             // The shell's key and certificates belong to its endpoints, if it has any.
-            if environment[SavedConnection.endpointsVariable, default: endpoints] == endpoints {
-                started.environment.merge(environment.filter { !withheld.contains($0.key) }) { own, _ in own }
+            let isShared = environment[SavedConnection.endpointsVariable, default: endpoints] == endpoints
+            let hidden = [SavedConnection.endpointsVariable, SavedConnections.variable]
+            let inherited = environment.filter {
+                !hidden.contains($0.key) && !withheld.contains($0.key) && (isShared || !$0.key.hasPrefix("MNEME_"))
             }
-            let saved = try SavedConnections(environment.merging(entry.environment) { $1 })
-            let name = entry[.endpoints] == nil ? saved.resolving(entry[.connection]) : nil
-            let store = try Self.store(at: endpoints, of: started, name.flatMap { saved.byName[$0] })
-            await check(
-                store, of: client, flags: name.map { "--connection \($0)" } ?? "--endpoints \(endpoints.shellWord)")
+            let flags = StoreConnection.Flags(
+                endpoints: entry[.endpoints], connection: entry[.endpoints] == nil ? entry[.connection] : nil,
+                certificates: entry[.certificates], apiKey: entry[.apiKey])
+            let connection = try StoreConnection(flags, environment: inherited.merging(entry.environment) { $1 })
+            try await check(connection, of: client)
         }
     }
 
-    private static func store(
-        at endpoints: String, of entry: ServerEntry, _ saved: SavedConnection?
-    ) throws -> StoreClient {
-        var options = ClientOptions(
-            apiKey: entry[.apiKey] ?? saved?.apiKey, attemptTimeoutMilliseconds: timeoutMilliseconds / 3,
-            callTimeoutMilliseconds: timeoutMilliseconds)
-        options.apiKeyFile =
-            entry.hasKey && entry[.apiKey] == nil ? entry.environment[ClientOptions.keyFileVariable] : nil
-        let trust = (entry[.certificates] ?? saved?.certificates).map(ClientTrust.directory)
-        return StoreClient(endpoints: try Endpoint.list(parsing: endpoints, trust: trust), options: options)
-    }
-
-    private mutating func check(_ store: StoreClient, of client: AgentClient, flags: String) async {
+    private mutating func check(_ connection: StoreConnection, of client: AgentClient) async throws {
+        var options = connection.options(timeoutMilliseconds: Self.timeoutMilliseconds)
+        options.attemptTimeoutMilliseconds = Self.timeoutMilliseconds / 3
+        let store = StoreClient(endpoints: try connection.nodes(), options: options)
         do {
             _ = try await store.agentOfKey()
-            stores.append(.nodes(store, flags: flags))
-        } catch let refused as ErrorResponse where [401, 403].contains(refused.status) {
+            stores.append(.nodes(store, connection))
+        } catch let refused as ClientError where [401, 403].contains(refused.status) {
             let advice =
                 "replace the key of its saved connection with mneme connection add, or give it one of its own: "
                 + "mneme mcp install --client \(client) --api-key KEY"
             findings.append(
-                .problem(.agent, "the store of \(client) refuses its key (HTTP status \(refused.status))", advice))
+                .problem(.agent, "the store of \(client) refuses its key (HTTP status \(refused.status ?? 0))", advice))
         } catch {
-            findings.append(.warning(.agent, "\(client) cannot reach its store: \(error)", "mneme doctor \(flags)"))
+            findings.append(
+                .warning(.agent, "\(client) cannot reach its store: \(error)", connection.command(["doctor"])))
         }
     }
 }

@@ -10,11 +10,10 @@ import StoreAccess
 /// Finds the `ClientText` in a store, and the commands that erase it.
 struct CaptureChecks {
     enum Store {
-        /// - Parameter flags: What selects the store in a command.
-        case nodes(StoreClient, flags: String)
+        case nodes(StoreClient, StoreConnection)
         case personal(PersonalDirectory)
 
-        var flags: String { if case .nodes(_, let flags) = self { flags } else { "--connection personal" } }
+        var connection: StoreConnection { if case .nodes(_, let connection) = self { connection } else { .personal } }
 
         var endpoints: [Endpoint] {
             switch self {
@@ -38,7 +37,7 @@ struct CaptureChecks {
                     let copies = try found.copies(in: namespace) { Self.transcript(of: $0, transcripts) }
                     return findings(copies, in: namespace, transcripts)
                 }
-        } catch let refused as ErrorResponse where refused.status < 500 {
+        } catch let refused as ClientError where refused.status ?? 500 < 500 {
             return [.ok(.capture, "conversations were not checked: \(refused)")]
         } catch {
             return [.warning(.capture, "cannot check the stored conversations: \(error)", "run this again")]
@@ -63,24 +62,22 @@ struct CaptureChecks {
             let group = cleanable[start...].prefix(Self.conversationsPerCommand)
             let ids = group.flatMap(\.ids)
             let paths = Set(group.compactMap(\.path)).sorted()
-            let mine = command("mine --clean --namespace=\(namespace.shellWord)", paths) + " && "
+            let mine = store.connection.command(["mine", "--clean", "--namespace=" + namespace, "--"] + paths) + " && "
             return .warning(
                 .capture,
                 text(ids.count)
                     + ". This erases it and keeps what was said. If the store has keys, use an administrator's",
-                (paths.isEmpty ? "" : mine) + command("erase", ids))
+                (paths.isEmpty ? "" : mine) + store.connection.command(["erase", "--"] + ids))
         }
         if !others.isEmpty {
             let advice =
                 "run mneme doctor where the transcripts are, or copy what you need from mneme history --json, and then: "
             let cause = " that were edited or archived, or whose transcripts are not on this machine"
-            findings.append(.warning(.capture, text(others.count) + cause, advice + command("erase", others)))
+            findings.append(
+                .warning(
+                    .capture, text(others.count) + cause, advice + store.connection.command(["erase", "--"] + others)))
         }
         return findings
-    }
-
-    private func command(_ start: String, _ arguments: [String]) -> String {
-        "mneme \(start) \(store.flags) -- " + arguments.map(\.shellWord).joined(separator: " ")
     }
 
     // MARK: Transcripts

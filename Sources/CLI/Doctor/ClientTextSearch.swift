@@ -60,7 +60,7 @@ struct ClientTextSearch {
                 let history = try await client.get(path, [("limit", "1")])
                 guard history["state"] == "deleted", let last = history.rows("versions").first else { continue }
                 found.add(deleted: last)
-            } catch let refused as ErrorResponse where refused.status == 404 {
+            } catch let refused as ClientError where refused.status == 404 {
                 // The history no longer has its text.
                 continue
             }
@@ -112,7 +112,7 @@ struct ClientTextSearch {
 
     /// Rethrows any other error.
     private mutating func note(refusal error: any Error) throws {
-        guard let refused = error as? ErrorResponse, refused.status < 500 else { throw error }
+        guard let refused = error as? ClientError, refused.status ?? 500 < 500 else { throw error }
         omissions.insert("not all deleted conversations were checked: \(refused)")
     }
 }

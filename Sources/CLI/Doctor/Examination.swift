@@ -22,8 +22,8 @@ public struct Examination: Sendable {
     public var agentEnvironment: [String: String]?
     /// The personal store whose conversations are checked.
     public var personal: PersonalDirectory?
-    /// What selects the checked nodes in a command. Without it, their conversations are not checked.
-    public var storeFlags: String?
+    /// The connection to the checked nodes. Without it, their conversations are not checked.
+    public var store: StoreConnection?
 
     private let client: MemoryClient
     private let expectsNodes: Bool
@@ -79,8 +79,8 @@ public struct Examination: Sendable {
     private func checkAgents(_ diagnosis: inout Diagnosis, areNodesServing: Bool) async {
         var findings: [Finding] = otherStores.map { .warning(.store, $0.text, $0.advice) }
         var stores: [CaptureChecks.Store] = personal.map { [.personal($0)] } ?? []
-        if areNodesServing, let storeFlags {
-            stores.append(.nodes(StoreClient(endpoints: client.endpoints, options: client.options), flags: storeFlags))
+        if areNodesServing, let store {
+            stores.append(.nodes(StoreClient(endpoints: client.endpoints, options: client.options), store))
         }
         if let agentEnvironment {
             let agents = await AgentChecks(agentEnvironment)

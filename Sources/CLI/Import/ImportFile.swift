@@ -151,7 +151,8 @@ extension DatabaseImportSource {
 
         init(_ path: String, query: String = "", copy: String? = nil) {
             // Only these three characters of a path have to be escaped in SQLite's URIs.
-            let escaped = path.replacing("%", with: "%25").replacing("?", with: "%3f").replacing("#", with: "%23")
+            let escaped = path.replacing(scalar: "%", with: "%25").replacing(scalar: "?", with: "%3f").replacing(
+                scalar: "#", with: "%23")
             address = "file:\(escaped)\(query)"
             self.copy = copy
         }

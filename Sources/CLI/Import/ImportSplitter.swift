@@ -1,6 +1,7 @@
 import Client
 import JSON
 import Posix
+import TextFormats
 
 /// Divides the rows of an import among the shards of a fleet, because a node takes a batch for only one of them.
 struct ImportSplitter {
@@ -59,7 +60,7 @@ struct ImportSplitter {
         case .subscriptions: return [row["namespace_filter"]?.stringValue ?? "*"]
         case .records:
             let labels = row["space"]?.arrayValue?.compactMap(\.stringValue) ?? []
-            return [labels.map { $0.replacing("/", with: "\\") }.joined(separator: "/")]
+            return [labels.map { $0.replacing(scalar: "/", with: "\\") }.joined(separator: "/")]
         default:
             let referred = Self.references.compactMap { row[$0]?.stringValue }.compactMap { namespaces[Array($0.utf8)] }
             return [row["namespace"]?.stringValue].compactMap { $0 } + referred

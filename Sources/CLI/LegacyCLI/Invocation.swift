@@ -105,8 +105,7 @@ struct Invocation: Sendable {
     func ownNamespace(in store: StoreClient) async throws -> String {
         if let given = arguments["namespace"] { return given }
         guard !host.isCalledAsAIMemory, case let checkout = Checkout(),
-            await checkout.replacesDefaultNamespace(
-                in: MemoryClient(endpoints: store.endpoints, options: store.options))
+            await checkout.replacesDefaultNamespace(in: store.client)
         else {
             return CallerIdentity.defaultNamespace()
         }
@@ -134,7 +133,7 @@ struct Invocation: Sendable {
 
     private func expanding(_ id: String, lookUp: () async throws -> String) async throws -> String {
         guard !host.isCalledAsAIMemory, MemoryInput.mayBePrefix(id) else { return id }
-        do { return try await lookUp() } catch let refused as ErrorResponse where refused.status == 403 {
+        do { return try await lookUp() } catch let refused as ClientError where refused.status == 403 {
             // A key may be allowed to act on an item without being allowed to read it.
             return id
         }

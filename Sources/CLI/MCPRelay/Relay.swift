@@ -22,6 +22,7 @@ public actor Relay {
     private let changeOfStore: @Sendable () throws -> String?
     private let streams = StandardStreams()
     private let link: NodeLink
+    private let resolver: ProjectResolver
     private let subscriptions: SubscriptionManager
     private let roots = ClientRoots()
     private let namedDirectory = Checkout.namedDirectory(ProcessInfo.processInfo.environment)
@@ -49,6 +50,9 @@ public actor Relay {
         self.model = model
         self.changeOfStore = changeOfStore
         link = NodeLink(destination, options: options, capabilities: capabilities)
+        var brief = options
+        brief.callTimeoutMilliseconds = min(3_000, options.callTimeoutMilliseconds)
+        resolver = ProjectResolver(destination, options: brief)
         subscriptions = SubscriptionManager(streams: streams) { [capabilities] in
             NodeLink(destination, options: options, capabilities: capabilities)
         }
@@ -159,6 +163,14 @@ public actor Relay {
         return capabilities.reply(to: request, [:])
     }
 
+    /// The first attempt is brief. After that, the link waits for a node that restarts, or says why there is none.
+    private func project(of checkout: Checkout, to intent: ProjectResolver.Intent) async throws -> Project {
+        do { return try await resolver.project(of: checkout, to: intent) } catch is ClientError {
+            do { _ = try await link.call("ping", [:]) } catch { throw CallFailure("\(error)\nNothing was written.") }
+            return try await ProjectResolver(destination, options: options).project(of: checkout, to: intent)
+        }
+    }
+
     /// Finds the project for each call, because remotes and roots change during a session, and hooks see that at once.
     private func callInProject(_ request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8] {
         let given = request.parameters["inputResponses"]
@@ -171,8 +183,7 @@ public actor Relay {
         }
         // The imported memories can decide the project.
         _ = await importing?.value
-        let resolver = ProjectResolver(link)
-        let project = try await resolver.project(of: checkout, to: ServerCapabilities.writes(request) ? .write : .read)
+        let project = try await project(of: checkout, to: ServerCapabilities.writes(request) ? .write : .read)
         let isSame = last?.namespace == project.namespace && last?.checkout.identity == checkout.identity
         let notice = isSame ? nil : try await resolver.notice(for: checkout, project)
         last = (directory, checkout, project.namespace)

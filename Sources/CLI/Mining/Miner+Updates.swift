@@ -1,3 +1,4 @@
+import Client
 import ClusterTools
 import Import
 import JSON
@@ -45,7 +46,7 @@ extension Miner {
             let updated = if let imported { imported } else { try await store.update(old.id, fields) }
             summary.updated += 1
             return MinedNamespace.Stored(updated)
-        } catch  where error is ErrorResponse || error is ToolError {
+        } catch  where (error as? ClientError)?.status != nil || error is ToolError {
             refused(old.id, old.title, "\(error)", messages: isChanged ? part.messages : 0)
             return old
         }
@@ -72,7 +73,7 @@ extension Miner {
         do {
             let body: JSONValue = ["ids": [.string(old.id)], "reason": .string(reason)]
             return try await connected().store.send("POST", "/api/v1/archive", body).integer("count")
-        } catch let error as ErrorResponse {
+        } catch let error as ClientError where error.status != nil {
             fail("cannot archive '\(old.title)', which the input no longer has: \(error)")
             return 0
         }

@@ -1,3 +1,4 @@
+import Client
 import ClusterTools
 import Foundation
 import Import
@@ -270,7 +271,7 @@ package final class Miner {
         let store = try await connected().store
         do {
             try await load(namespace, from: store)
-        } catch let refused as ErrorResponse where refused.status == 403 {
+        } catch let refused as ClientError where refused.status == 403 {
             // Without the ledger, erased text would be stored again.
             guard !CaptureLedger.isKept(in: name), !options.prunes else {
                 throw ToolError("nothing was stored in \(name): \(refused)")
@@ -282,7 +283,7 @@ package final class Miner {
         }
         for project in namespace.ledger == nil ? [] : Checkout().possibleNamespaces {
             guard case let other = MinedNamespace(project + "/conversations"), other.name != name else { continue }
-            do { try await load(other, from: store) } catch let refused as ErrorResponse
+            do { try await load(other, from: store) } catch let refused as ClientError
                 where [400, 403].contains(refused.status)
             {
                 // This key cannot have captured there.
@@ -304,7 +305,8 @@ package final class Miner {
     private func ledger(of namespace: String, in store: StoreClient) async throws -> CaptureLedger? {
         do { return try await CaptureLedger(of: namespace, in: store) } catch {
             // Only its text tells a missing feature level from an outage.
-            guard (error as? ErrorResponse)?.status == 404 || "\(error)".contains("needs feature level") else {
+            guard let refused = error as? ClientError, refused.status == 404 || refused.lastingRefusal == .featureLevel
+            else {
                 throw error
             }
             return nil

@@ -20,11 +20,11 @@ public struct ConsoleBridge: Sendable {
     private let resolveEndpoint: @Sendable () async throws -> Endpoint
 
     /// - Parameters:
-    ///   - apiKey: The key sent to the node in place of the bridge's secret, or nil if the node requires none.
+    ///   - options: Their key is sent to the node in place of the bridge's secret.
     ///   - resolveEndpoint: Returns the node's endpoint. It is called for each request and may restart a node that has
     ///     exited.
-    public init(apiKey: String?, resolveEndpoint: @escaping @Sendable () async throws -> Endpoint) {
-        options = ClientOptions(apiKey: apiKey)
+    public init(options: ClientOptions, resolveEndpoint: @escaping @Sendable () async throws -> Endpoint) {
+        self.options = options
         self.resolveEndpoint = resolveEndpoint
     }
 

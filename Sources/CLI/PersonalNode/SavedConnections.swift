@@ -35,14 +35,6 @@ public struct SavedConnection: Sendable {
     fileprivate var json: JSONValue {
         ["api_key": .nullable(apiKey), "certs": .nullable(certificates), "endpoints": .string(endpoints)]
     }
-
-    /// The environment variables that select this connection.
-    public var variables: [String: String] {
-        let values: [String: String?] = [
-            Self.endpointsVariable: endpoints, ClientTrust.variable: certificates, ClientOptions.keyVariable: apiKey,
-        ]
-        return values.compactMapValues { $0 }
-    }
 }
 
 /// The content of `~/.config/mneme/connections.json`, which only its owner can read.

@@ -131,9 +131,8 @@ public struct Checkout: Sendable {
             let answer = try await client.document("POST", "/api/v2/read", body: ProjectRegistry.read(name).objectValue)
             return isProject || ProjectRegistry.record(in: answer) != nil
         } catch {
-            let lacksRoute = if case .refused(_, 404, _) = error { true } else { false }
             // The write that follows reports any other failure.
-            guard lacksRoute || "\(error)".contains("needs feature level") else { return isProject }
+            guard error.status == 404 || error.lastingRefusal == .featureLevel else { return isProject }
         }
         // A store without records keeps the bare name until a project writes below it, from where it sees that name.
         let all = try? await client.document("GET", "/api/v1/namespaces")["namespaces"]?.arrayValue

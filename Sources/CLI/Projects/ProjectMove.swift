@@ -44,7 +44,8 @@ public struct ProjectMove {
             let page = try await client.document("GET", path + QueryString.percentEncoded(cursor))
             for memory in page["memories"]?.arrayValue?.compactMap(MemoryRecord.init) ?? [] {
                 let rest = memory.namespace.trimmingPrefix(source)
-                let hasArrived = target.hasPrefix(source + "/") && (memory.namespace + "/").hasPrefix(target + "/")
+                let hasArrived =
+                    target.isBelow(namespace: source) && (memory.namespace + "/").isBelow(namespace: target)
                 // `SOURCE/@…` is a project of its own.
                 guard !hasArrived, !rest.hasPrefix("/@") else { continue }
                 steps.append(

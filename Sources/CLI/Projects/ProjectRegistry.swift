@@ -36,7 +36,27 @@ struct ProjectRegistry {
 
     static let key: JSONValue = "mneme.project"
 
-    let link: NodeLink
+    let store: StoreClient
+
+    /// Calls a route, with POST if there is a body. The body of a refusal is returned as null, and a write for which no
+    /// node has disk space gets the status 507.
+    func request(_ target: String, _ body: JSONValue? = nil) async throws -> (status: Int, body: JSONValue) {
+        var request = ClientRequest(
+            method: body == nil ? "GET" : "POST", target: target, body: body?.encoded(),
+            idempotencyKey: body.map { _ in IdempotencyKey.random() })
+        request.finalRefusals = target == "/api/v2/write" ? [.featureLevel, .fullDisk] : [.featureLevel]
+        let answer: MemoryClient.Answer
+        do { answer = try await store.answer(to: request) } catch let error as ClientError {
+            guard let refusal = error.lastingRefusal, request.finalRefusals.contains(refusal) else { throw error }
+            return (refusal == .fullDisk ? 507 : 503, .null)
+        }
+        let (response, status) = (answer.response, answer.response.status)
+        guard status < 500, status != 401, status != 429 else {
+            throw ClientError.refused(
+                endpoint: answer.endpoint, status: status, message: ErrorText.message(of: response))
+        }
+        return (status, status == 200 ? try JSONValue.parse(response.bodyBytes) : .null)
+    }
 
     static func read(_ name: String) -> JSONValue { ["reads": [["key": key, "space": [.string(name)]]]] }
 
@@ -45,7 +65,7 @@ struct ProjectRegistry {
     }
 
     func entry(_ name: String) async throws -> Entry {
-        let (status, body) = try await link.request("/api/v2/read", Self.read(name))
+        let (status, body) = try await request("/api/v2/read", Self.read(name))
         let record = Self.record(in: body)
         var entry = Entry(name: name, isReadable: status == 200, version: record?["version"])
         entry.hasRecords = ![404, 503].contains(status)
@@ -78,13 +98,13 @@ struct ProjectRegistry {
             "value": value.adding("adopted_at", entry.adoptedAt.map(JSONValue.double)),
         ]
         let step = put.adding(entry.version == nil ? "if_absent" : "if_version", entry.version ?? true)
-        let status = try await link.request("/api/v2/write", ["steps": [step]]).status
+        let status = try await request("/api/v2/write", ["steps": [step]]).status
         return status == 200 ? .written : status == 409 ? .conflict : .refused(status: status)
     }
 
     func hasMemories(_ project: String) async throws -> Bool {
         for namespace in [project, project + "/conversations"] {
-            let page = try await link.request(
+            let page = try await request(
                 "/api/v1/memories?limit=1&namespace=" + QueryString.percentEncoded(namespace))
             if page.body["memories"]?.arrayValue?.isEmpty == false { return true }
         }
@@ -93,10 +113,10 @@ struct ProjectRegistry {
 
     /// Returns whether keys or a standard may depend on a namespace's name.
     func isGoverned(_ namespace: String) async throws -> Bool {
-        let caller = try await link.request("/api/v2/whoami")
+        let caller = try await request("/api/v2/whoami")
         // The first release has no keys.
         guard caller.status == 404 || caller.body["id"] == .null else { return true }
-        let standard = try await link.request("/api/v1/namespaces?namespace=" + QueryString.percentEncoded(namespace))
+        let standard = try await request("/api/v1/namespaces?namespace=" + QueryString.percentEncoded(namespace))
         return standard.body["standard_id"] != .null
     }
 }

@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import MCP
+import PersonalNode
 import StoreAccess
 
 /// A directory's namespace in one store.
@@ -60,17 +61,19 @@ public struct ProjectResolver: Sendable {
     private static let attemptsMax = 8
 
     private let registry: ProjectRegistry
+    private let options: ClientOptions
 
-    public init(_ destination: Destination, options: ClientOptions, waitsForRestarts: Bool = true) {
-        self.init(
-            NodeLink(
-                destination, options: options, capabilities: ServerCapabilities(), waitsForRestarts: waitsForRestarts))
+    public init(_ destination: Destination, options: ClientOptions) {
+        self.options = options
+        var options = options
+        // A lease guards the user's memories, not the record of a project.
+        options.ifLease = nil
+        let node: PersonalNode? = if case .personal(let node) = destination { node } else { nil }
+        registry = ProjectRegistry(store: StoreClient(endpoints: destination.endpoints, options: options, node: node))
     }
 
-    package init(_ link: NodeLink) { registry = ProjectRegistry(link: link) }
-
     /// Opens the connection in advance, which a hook does while it waits for Git.
-    public func connect() async throws { _ = try await registry.link.request("/livez") }
+    public func connect() async throws { _ = try await registry.request("/livez") }
 
     public func project(of checkout: Checkout, to intent: Intent) async throws -> Project {
         if let failure = checkout.gitFailure { throw CallFailure(failure) }
@@ -269,7 +272,9 @@ public struct ProjectResolver: Sendable {
     private func split(
         _ entry: Entry, for checkout: Checkout, _ identity: ProjectIdentity, _ intent: Intent
     ) async throws -> Choice? {
-        let (name, move) = (entry.name, ProjectMove(await registry.link.memoryClient()))
+        let (name, move) = (
+            entry.name, ProjectMove(MemoryClient(endpoints: registry.store.endpoints, options: options))
+        )
         let namespace = name + "/" + identity.qualifier
         let reason = "another project has the name \(name), and the earlier memories there can belong to either"
         if try await registry.isGoverned(name) {

@@ -115,12 +115,6 @@ package enum Files {
         }
         return hexadecimal(hash.finish())
     }
-
-    /// Quotes a word for use in a suggested shell command.
-    package static func quoted(_ word: String) -> String {
-        word.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
-            ? word : "'" + word.replacing("'", with: "'\\''") + "'"
-    }
 }
 
 /// Reads files and standard input, converting to UTF-8 from the encoding that a byte-order mark indicates.

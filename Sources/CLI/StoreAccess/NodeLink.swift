@@ -31,7 +31,6 @@ package actor NodeLink {
         var reason: String
         var mayHaveTakenEffect = false
         var isListening = true
-        var isDiskFull = false
     }
 
     /// How long to wait for an unresponsive node before trying the next. The timeout doubles each round, to allow for
@@ -79,26 +78,8 @@ package actor NodeLink {
 
     package func close() async { for connection in connections { await connection.close() } }
 
-    /// Returns a client of the same store.
-    package func memoryClient() -> MemoryClient { MemoryClient(endpoints: destination.endpoints, options: options) }
-
     /// Sets the default namespace of later calls.
     package func use(project: String?) { self.project = project }
-
-    /// Calls a route of the HTTP API, with POST if there is a body. The body of a refusal is returned as null, and a
-    /// write for which no node has disk space gets the status 507.
-    package func request(_ target: String, _ body: JSONValue? = nil) async throws -> (status: Int, body: JSONValue) {
-        let request = ClientRequest(
-            method: body == nil ? "GET" : "POST", target: target, body: body?.encoded(),
-            idempotencyKey: body.map { _ in IdempotencyKey.random() })
-        let response: HTTPResponse
-        do { response = try await sendInRounds(request, waiting: .zero) } catch {
-            if error.isDiskFull { return (507, .null) }
-            hasFailed = !Task.isCancelled
-            throw CallFailure("cannot reach the memory store: \(error.reason)\nNothing was written.")
-        }
-        return (response.status, response.status == 200 ? try JSONValue.parse(response.bodyBytes) : .null)
-    }
 
     /// Sends a request that the relay itself generates, and returns its result.
     package func call(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
@@ -167,7 +148,6 @@ package actor NodeLink {
                     preferred = (preferred + 1) % connections.count
                 }
             }
-            if let full = failures.values.first(where: \.isDiskFull) { throw full }
             let keepsWaiting = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortTimeout)
             if case .cluster = destination, !keepsWaiting, !failures.values.contains(where: \.isListening) { break }
             guard await Task.pause(for: pause) else { break }
@@ -191,15 +171,6 @@ package actor NodeLink {
         } catch {
             let isInDoubt = (error as? ExchangeError)?.mayHaveTakenEffect ?? false
             throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt, isListening: isInDoubt)
-        }
-        if !request.target.hasPrefix(MCPHandler.path), ![401, 429].contains(response.status), !response.requiresTLS {
-            // Neither a low feature level nor a full disk ends by waiting. Only the text tells them from an outage.
-            guard response.status < 500 || response.bodyText.contains("needs feature level") else {
-                throw Failure(
-                    reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))",
-                    isDiskFull: request.target == "/api/v2/write" && response.bodyText.contains("nearly full"))
-            }
-            return response
         }
         if response.header(MCPHeaders.outcome) == nil, [401, 403, 429].contains(response.status) {
             let advice = response.status == 401 ? " (set \(ClientOptions.keyVariable) in this MCP server's entry)" : ""

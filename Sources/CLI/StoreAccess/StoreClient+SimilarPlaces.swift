@@ -9,7 +9,7 @@ extension StoreClient {
         let lists: [JSONValue]
         do { lists = try await onEachShard { try await $0.get(target) } } catch {
             // The export itself is complete.
-            let cause = (error as? ErrorResponse)?.status == 404 ? "a node runs an earlier release" : "\(error)"
+            let cause = (error as? ClientError)?.status == 404 ? "a node runs an earlier release" : "\(error)"
             return MemoryOutput.warn("cannot look for data under similar names: \(cause)")
         }
         var shown = Set<[UInt8]>()

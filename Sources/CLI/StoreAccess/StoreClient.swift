@@ -7,12 +7,6 @@ import MCP
 import PersonalNode
 import Posix
 
-/// An error response from a node.
-package struct ErrorResponse: Error, CustomStringConvertible {
-    package var status: Int
-    package var description: String
-}
-
 /// A client for a store's public API. The store is a cluster, or a local node that is restarted if it has exited.
 package struct StoreClient: Sendable {
     /// The maximum number of rows in one response.
@@ -23,7 +17,7 @@ package struct StoreClient: Sendable {
     package let endpoints: [Endpoint]
     package let options: ClientOptions
     package let node: PersonalNode?
-    private let client: MemoryClient
+    package let client: MemoryClient
 
     package init(endpoints: [Endpoint], options: ClientOptions, node: PersonalNode? = nil) {
         var options = options
@@ -48,7 +42,7 @@ package struct StoreClient: Sendable {
         do {
             let key = try await get("/api/v2/whoami")
             return key.string("id").isEmpty ? agentID : key["agent_id"]?.stringValue ?? agentID
-        } catch let refused as ErrorResponse where refused.status == 404 {
+        } catch let refused as ClientError where refused.status == 404 {
             return agentID
         }
     }
@@ -132,7 +126,7 @@ package struct StoreClient: Sendable {
     package func find(_ id: String) async throws -> JSONValue? {
         guard !id.isEmpty else { throw ToolError("id cannot be empty") }
         do { return try await get(Self.path("memories", id)).keeping("links", "memory") } catch let refused
-            as ErrorResponse
+            as ClientError
             where refused.status == 404
         {
             return nil
@@ -226,12 +220,15 @@ package struct StoreClient: Sendable {
         let reply = try await send(
             "POST", "/mcp", ["id": 1, "jsonrpc": "2.0", "method": "tools/call", "params": parameters])
         let text = reply["result"]?.rows("content").first?.string("text") ?? reply.text
-        guard let result = reply["result"], result["isError"] != true else { throw Self.failure(400, text) }
+        guard let result = reply["result"], result["isError"] != true else {
+            throw Self.failure(400, text, at: endpoints[0])
+        }
         return try JSONValue.parse(text)
     }
 
     private func jsonResponse(to request: ClientRequest) async throws -> JSONValue {
-        let response = try await response(to: request)
+        let answer = try await answer(to: request)
+        let response = answer.response
         let body: JSONValue?
         // A body that is not JSON is reported below, with its status.
         do { body = try JSONValue.parse(response.bodyBytes) } catch { body = nil }
@@ -239,23 +236,22 @@ package struct StoreClient: Sendable {
             MemoryOutput.warnOfMissingShards(in: body)
             return body
         }
-        var text = body?["error"]?.stringValue ?? "HTTP status \(response.status) \(response.bodyText.prefix(300))"
-        if response.status == 401 { text += "; give the key with \(ClientOptions.keyVariable)" }
-        throw Self.failure(response.status, text)
+        let text = body?["error"]?.stringValue ?? "HTTP status \(response.status) \(response.bodyText.prefix(300))"
+        throw Self.failure(response.status, text, at: answer.endpoint)
     }
 
-    private func response(to request: ClientRequest) async throws -> HTTPResponse {
-        do { return try await client.send(request).response } catch {
-            guard let node, !Task.isCancelled else { throw error }
+    package func answer(to request: ClientRequest) async throws -> MemoryClient.Answer {
+        do { return try await client.send(request) } catch {
+            guard let node, !Task.isCancelled, error.lastingRefusal == nil else { throw error }
             try await node.ensureRunning(until: .now + Self.startTimeout)
-            return try await client.send(request).response
+            return try await client.send(request)
         }
     }
 
     /// Converts an error response. Policy denials are printed without the `Error:` prefix, as scripts expect.
-    private static func failure(_ status: Int, _ text: String) -> any Error {
+    private static func failure(_ status: Int, _ text: String, at endpoint: Endpoint) -> any Error {
         let beginnings = ["store", "delete", "promote"].map { "\($0) denied by " } + ["approve rejected"]
         return beginnings.contains(where: text.hasPrefix)
-            ? CommandFailure(text.escapedLine) : ErrorResponse(status: status, description: ClientError.displayed(text))
+            ? CommandFailure(text.escapedLine) : ClientError.refused(endpoint: endpoint, status: status, message: text)
     }
 }

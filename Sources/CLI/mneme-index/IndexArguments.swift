@@ -58,37 +58,20 @@ struct IndexArguments: ParsableArguments {
 
     func feed() throws -> Feed {
         do {
-            let settings = try clusterSettings()
-            let list = try Endpoint.list(
-                parsing: endpoints ?? settings[SavedConnection.endpointsVariable] ?? Endpoint.default.description,
-                trust: (certs ?? settings[ClientTrust.variable]).map(ClientTrust.directory))
-            let milliseconds = Int64(timeout) * 1000
-            var options = ClientOptions(
-                apiKey: apiKey ?? settings[ClientOptions.keyVariable],
-                attemptTimeoutMilliseconds: min(10_000, milliseconds), callTimeoutMilliseconds: milliseconds)
-            options.apiKeyFile = options.apiKey == nil ? settings[ClientOptions.keyFileVariable] : nil
+            let environment = ProcessInfo.processInfo.environment.filter { !$0.value.allSatisfy(\.isWhitespace) }
+            let flags = StoreConnection.Flags(
+                endpoints: endpoints, connection: connection, certificates: certs, apiKey: apiKey)
+            let store = try StoreConnection(flags, environment: environment)
+            guard store.name != SavedConnections.personal else {
+                throw IndexError(
+                    "the personal node cannot be indexed; start one with `mneme serve`, and give --endpoints")
+            }
+            let options = store.options(timeoutMilliseconds: Int64(timeout) * 1000)
             return Feed(
-                MemoryClient(endpoints: list, options: options), region: region ?? variable("MNEME_INDEX_REGION"))
+                MemoryClient(endpoints: try store.nodes(), options: options),
+                region: region ?? variable("MNEME_INDEX_REGION"))
         } catch {
             throw IndexError.permanent(DatabaseAddress.redacting([endpoints ?? ""], in: "\(error)"))
         }
-    }
-
-    /// Returns the environment, completed by the saved connection if one applies.
-    private func clusterSettings() throws -> [String: String] {
-        let environment = ProcessInfo.processInfo.environment.filter { !$0.value.allSatisfy(\.isWhitespace) }
-        let hasEndpoints = endpoints != nil || environment[SavedConnection.endpointsVariable] != nil
-        guard connection != nil || !hasEndpoints else { return environment }
-        let saved = try SavedConnections(environment)
-        guard let name = saved.resolving(connection ?? environment[SavedConnections.variable]) else {
-            return environment
-        }
-        guard var variables = try saved.connection(named: name)?.variables else {
-            throw IndexError("the personal node cannot be indexed; start one with `mneme serve`, and give --endpoints")
-        }
-        // The key and the certificates in the environment belong to the endpoints in it.
-        if hasEndpoints { return variables }
-        if environment[ClientOptions.keyFileVariable] != nil { variables[ClientOptions.keyVariable] = nil }
-        return variables.merging(environment) { $1 }
     }
 }

@@ -78,18 +78,19 @@ struct BackupCommand: ParsableCommand {
                 throw ToolError("the backup was not verified, so no older one was removed; it is in \(aside): \(error)")
             }
             report(outcome, removed: try retention.keep(keep, including: file))
-            if let upload { try await Self.upload(file, of: outcome.manifest, with: upload) }
+            if let upload { try await self.upload(file, of: outcome.manifest, with: upload) }
             // A fleet's registers are on its root, whose backup would seem recent.
             if shard?["is_root"] != false { try await record(outcome, in: nodes) }
         }
 
         /// It runs before the success is recorded, so that the alerts on a backup's age also cover failed uploads.
-        private static func upload(_ file: String, of manifest: BackupManifest, with program: String) async throws {
+        private func upload(_ file: String, of manifest: BackupManifest, with program: String) async throws {
             do {
                 guard let identity = manifest.clusterIdentity else {
                     throw ToolError("the cluster did not tell its identity; upgrade its nodes")
                 }
-                let job = try ForegroundJob(executable: program, arguments: [file, identity], environment: [:])
+                let job = try ForegroundJob(
+                    executable: program, arguments: [file, identity], environment: client.store.environment)
                 await job.wait()
                 let status = job.finish()
                 guard status == 0 else { throw ToolError("\(program) exited with \(status)") }
@@ -116,7 +117,7 @@ struct BackupCommand: ParsableCommand {
         /// because an empty backup would hide that the server is down.
         private func endpoints() async throws -> [Endpoint] {
             let hasOwnNode = FileManager.default.fileExists(atPath: PersonalCommand.node.directory.path + "/data")
-            let named = try client.parsedEndpoints()
+            let named = try client.store.nodes()
             guard hasOwnNode else { return named }
             let found = try await client.memoryEndpoints()
             if found != named {

@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import Foundation
+import PersonalNode
 import Posix
 
 /// The options shared by all commands that talk to a node. They may also precede the command name.
@@ -37,6 +38,11 @@ struct ClientArguments: ParsableArguments {
     @Option(help: ArgumentHelp("Write only while this lease is held. (env MNEME_LEASE)", valueName: "name/token"))
     var ifLease: String?
 
+    /// What the options, the environment and the saved connections choose. `validate` sets it.
+    var store = StoreConnection()
+
+    private enum CodingKeys: CodingKey { case endpoints, connection, certs, json, timeout, apiKey, ifLease }
+
     /// Returns what `parse([])` does, in much less time.
     static func withoutOptions() throws -> Self {
         var arguments = Self()
@@ -52,45 +58,43 @@ struct ClientArguments: ParsableArguments {
     }
 
     mutating func validate() throws {
-        try ActiveConnection.choose(connection, endpoints: endpoints)
-        // Some commands create further clients, which read the key and the lease from the environment.
-        if let apiKey {
-            setenv(ClientOptions.keyVariable, apiKey, 1)
-            unsetenv(ClientOptions.keyFileVariable)
+        guard connection == nil || endpoints == nil else {
+            throw ValidationError("give either --endpoints or --connection")
         }
-        if let ifLease {
-            guard !ifLease.isEmpty else { throw ValidationError("--if-lease is empty; give NAME/TOKEN") }
-            setenv(ClientOptions.leaseVariable, ifLease, 1)
-        }
+        guard connection != "" else { throw ValidationError("--connection is empty; give the name of a connection") }
+        guard ifLease != "" else { throw ValidationError("--if-lease is empty; give NAME/TOKEN") }
+        store = try StoreConnection(
+            .init(endpoints: endpoints, connection: connection, certificates: certs, apiKey: apiKey, lease: ifLease))
         guard (1...3600).contains(timeout) else {
             throw ValidationError("--timeout must be 1 to 3600 seconds (got \(timeout))")
         }
         do {
-            _ = try parsedEndpoints()
+            _ = try store.nodes()
         } catch {
             throw ValidationError("\(error)")
         }
     }
 
-    func parsedEndpoints() throws(EndpointError) -> [Endpoint] { try Self.endpoints(endpoints, certs: certs) }
-
-    /// - Parameter endpoints: the value of `--endpoints`, if it was given.
-    static func endpoints(_ endpoints: String?, certs: String? = nil) throws(EndpointError) -> [Endpoint] {
-        let environment = ProcessInfo.processInfo.environment["MNEME_ENDPOINTS"]
-        let text = endpoints ?? environment.flatMap { $0.isEmpty ? nil : $0 } ?? Endpoint.default.description
-        return try Endpoint.list(parsing: text, trust: certs.map(ClientTrust.directory) ?? .ofEnvironment)
-    }
-
     /// - Parameter agentID: sent with every request; nil sends none.
     func client(agentID: String? = nil) throws(EndpointError) -> MemoryClient {
-        MemoryClient(endpoints: try parsedEndpoints(), options: options(agentID: agentID))
+        MemoryClient(endpoints: try store.nodes(), options: options(agentID: agentID))
     }
 
     func options(agentID: String?) -> ClientOptions {
-        let milliseconds = Int64(timeout) * 1000
-        return ClientOptions(
-            agentID: agentID,
-            attemptTimeoutMilliseconds: min(10_000, milliseconds), callTimeoutMilliseconds: milliseconds)
+        store.options(agentID: agentID, timeoutMilliseconds: Int64(timeout) * 1000)
+    }
+}
+
+extension StoreConnection {
+    /// The connection of a command that uses no saved one: the given nodes, those of the environment, or the default address.
+    init(nodes: String?, certificates: String? = nil) throws(ToolError) {
+        let inherited = ProcessInfo.processInfo.environment[SavedConnection.endpointsVariable] ?? ""
+        let endpoints = nodes ?? (inherited.isEmpty ? Endpoint.default.description : inherited)
+        try self.init(Flags(endpoints: endpoints, certificates: certificates))
+    }
+
+    static func namesNodes(_ flag: String?) -> Bool {
+        flag != nil || ProcessInfo.processInfo.environment[SavedConnection.endpointsVariable]?.isEmpty == false
     }
 }
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
+import PersonalNode
 import Posix
 
 /// `mneme cluster` and its subcommands. Those that change membership are in `MembershipCommands.swift`.
@@ -100,8 +101,8 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let endpoints = try client.parsedEndpoints()
-        let watcher = ClusterPoller(endpoints: endpoints)
+        let endpoints = try client.store.nodes()
+        let watcher = ClusterPoller(try client.client())
         while true {
             let view = ClusterStatusView(endpoints: endpoints, results: await watcher.poll())
             if client.json {

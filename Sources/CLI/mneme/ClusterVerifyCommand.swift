@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
+import PersonalNode
 import Posix
 
 /// `mneme cluster verify`: checks that all nodes hold the same data. It also fails if they cannot be compared.
@@ -26,7 +27,8 @@ struct ClusterVerifyCommand: AsyncParsableCommand {
     func run() async throws {
         let report: DigestComparison.Report
         do {
-            report = try await DigestComparison(try client.parsedEndpoints()).run(content: content)
+            report = try await DigestComparison(try client.store.nodes(), options: client.store.options()).run(
+                content: content)
         } catch let error as ToolError {
             Console.error(block: "Error: \(error)")
             throw ExitCode(ExitStatus.failure)

@@ -1,4 +1,4 @@
-// `mneme connection`, and the choice of a connection for the running command.
+// `mneme connection`, and advice on the choice of a connection.
 
 import ArgumentParser
 import Client
@@ -8,7 +8,6 @@ import JSON
 import MCPRelay
 import PersonalNode
 import Posix
-import Synchronization
 
 /// `mneme connection`: saves the endpoints, certificates and key of a cluster under a name.
 struct ConnectionCommand: ParsableCommand {
@@ -75,7 +74,9 @@ struct ConnectionCommand: ParsableCommand {
             else {
                 throw ValidationError("a name has 1 to 64 letters, digits and . _ -, and is not personal or default")
             }
-            guard ClientArguments.areNamed(endpoints) else { throw ValidationError("give the nodes with --endpoints") }
+            guard StoreConnection.namesNodes(endpoints) else {
+                throw ValidationError("give the nodes with --endpoints")
+            }
             guard apiKey == nil || apiKeyFile == nil else {
                 throw ValidationError("give either --api-key or --api-key-file")
             }
@@ -87,7 +88,8 @@ struct ConnectionCommand: ParsableCommand {
                 throw ValidationError("the API key must be one line that is not empty")
             }
             var saved = try ConnectionCommand.saved()
-            let connection = SavedConnection(try ClientArguments.endpoints(endpoints, certs: certs), apiKey: key)
+            let connection = SavedConnection(
+                try StoreConnection(nodes: endpoints, certificates: certs).nodes(), apiKey: key)
             let old = saved.byName.updateValue(connection, forKey: name)
             if use { saved.defaultName = name }
             try saved.save()
@@ -132,77 +134,26 @@ struct ConnectionCommand: ParsableCommand {
     }
 }
 
-/// The connection that this process uses. It is put into the environment, where every client and child process finds it.
-enum ActiveConnection {
-    private static let chosen = Mutex<String?>(nil)
-    /// The default at the start of this process, if it named no store.
-    private static let followed = Mutex<String?>(nil)
-
-    /// The environment before a connection was put into it. `choose` reads it first.
-    static let shellEnvironment = ProcessInfo.processInfo.environment
-
-    /// The name of the connection, or nil if endpoints were given or there is no default.
-    static var name: String? { chosen.withLock { $0 } }
-
-    /// Chooses the first of `--endpoints`, `--connection`, `MNEME_ENDPOINTS`, `MNEME_CONNECTION` and the default.
-    static func choose(_ flag: String?, endpoints: String?) throws {
-        _ = shellEnvironment
-        guard flag == nil || endpoints == nil else { throw ValidationError("give either --endpoints or --connection") }
-        guard flag != "" else { throw ValidationError("--connection is empty; give the name of a connection") }
-        let hasEndpoints = ClientArguments.areNamed(endpoints)
-        guard name == nil, flag != nil || !hasEndpoints else { return }
-        let environment = ProcessInfo.processInfo.environment
-        let saved = try SavedConnections(environment)
-        let named = flag ?? environment[SavedConnections.variable] ?? ""
-        if ["", SavedConnections.followsDefault].contains(named) {
-            followed.withLock { $0 = saved.defaultName ?? SavedConnections.personal }
-        }
-        guard let wanted = saved.resolving(named) else { return }
-        var variables = try saved.connection(named: wanted)?.variables ?? [:]
-        // The key and the certificates in the environment belong to the endpoints in it.
-        let unwanted = [
-            SavedConnection.endpointsVariable, ClientTrust.variable, ClientOptions.keyVariable,
-            ClientOptions.keyFileVariable,
-        ].filter { hasEndpoints || environment[$0] == "" }
-        if environment[ClientOptions.keyFileVariable] != nil, !unwanted.contains(ClientOptions.keyFileVariable) {
-            // Entries of earlier releases mask the shell's endpoints and key, but not its key file.
-            if environment[SavedConnection.endpointsVariable] == "", environment[ClientOptions.keyVariable] == "",
-                environment[SavedConnections.variable] == wanted
-            {
-                throw ToolError(
-                    "cannot tell whether \(ClientOptions.keyFileVariable) comes from the agent's entry or from the "
-                        + "shell; run `mneme mcp install` again, or unset the empty \(ClientOptions.keyVariable)")
-            }
-            variables[ClientOptions.keyVariable] = nil
-        }
-        // Nothing changes before the last check, because a command line that fails is parsed again and must fail again.
-        for variable in unwanted { unsetenv(variable) }
-        for (variable, value) in variables { setenv(variable, value, 0) }
-        setenv(SavedConnections.variable, wanted, 1)
-        chosen.withLock { $0 = wanted }
-    }
-
-    /// Returns what to tell the user if this process followed a default that has changed since.
-    static func changeOfDefault() throws -> String? {
-        guard let former = followed.withLock({ $0 }) else { return nil }
+extension StoreConnection {
+    /// Returns what to tell the user if this is a default connection that has been changed since.
+    func changeOfDefault() throws -> String? {
+        guard let former = followedDefault else { return nil }
         let present = try SavedConnections(ProcessInfo.processInfo.environment).defaultName ?? SavedConnections.personal
         guard present != former else { return nil }
         return "The default connection is now '\(present)', but this agent still uses '\(former)'. Restart its client; "
             + "for Codex, also run: codex app-server daemon stop"
     }
 
-    /// Returns the store of this user's memory commands.
+    /// Returns where memory commands go.
     /// - Parameter server: Where they look for a server if nothing else is chosen.
-    static func store(orServerAt server: Endpoint = .default) async -> StoreLocation {
-        if let endpoints = ProcessInfo.processInfo.environment[SavedConnection.endpointsVariable], !endpoints.isEmpty {
-            return .nodes(endpoints)
-        }
+    func location(orServerAt server: Endpoint = .default) async -> StoreLocation {
+        if let endpoints { return .nodes(endpoints) }
         if name == nil, await PersonalNode.isServed(at: server) { return .nodes(server.description) }
         return .personal(directory: PersonalCommand.node.directory.path)
     }
 
     /// Returns the commands that make `store` the default of commands and agents.
-    static func commands(toUse store: StoreLocation) -> String {
+    func commands(toUse store: StoreLocation) -> String {
         guard name == nil, case .nodes(let endpoints) = store else {
             return "mneme connection use \(name ?? SavedConnections.personal)"
         }
@@ -210,7 +161,7 @@ enum ActiveConnection {
     }
 
     /// Returns how to make a client's agent use the store of the user's commands.
-    static func advice(toShare store: StoreLocation, with client: AgentClient, _ entry: ServerEntry) -> String {
+    func advice(toShare store: StoreLocation, with client: AgentClient, _ entry: ServerEntry) -> String {
         let follow = "mneme mcp install --client \(client) --connection \(SavedConnections.followsDefault)"
         guard name == nil else { return follow }
         let namesStore = entry[.endpoints] != nil || entry[.connection] != nil

@@ -24,15 +24,15 @@ struct ConsoleCommand: AsyncParsableCommand {
 
     func run() async throws {
         let endpoints = try await client.memoryEndpoints()
-        let key = ClientOptions().apiKey
-        let hasCredentials = ActiveConnection.name != nil && (key != nil || ClientTrust.ofEnvironment != nil)
+        let options = client.options(agentID: nil)
+        let hasCredentials = client.store.name != nil && (options.apiKey != nil || client.store.trust != nil)
         guard let first = endpoints.first, first.socketPath != nil || hasCredentials else {
             for endpoint in endpoints.prefix(1) { Self.show(endpoint.url + ConsolePage.path, isJSON: client.json) }
             return
         }
         let node = PersonalCommand.node
         let timeout = client.timeout
-        let bridge = ConsoleBridge(apiKey: key) {
+        let bridge = ConsoleBridge(options: options) {
             // The node exits when idle, so it may have to be restarted while the page is open.
             if first == node.directory.endpoint { try await node.ensureRunning(until: .now + .seconds(timeout)) }
             for endpoint in endpoints.dropLast() where await PersonalNode.isServed(at: endpoint) { return endpoint }

@@ -44,12 +44,11 @@ struct DoctorCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let areNamed = ClientArguments.areNamed(client.endpoints)
-        var trust = ClientTrust.ofEnvironment
-        if let certs = client.certs { trust = .directory(certs) }
+        let areNamed = client.store.endpoints != nil
+        let trust = client.store.trust
         let local = Endpoint(host: host.trimmingCharacters(in: ["[", "]"]), port: port, trust: trust)
         let nodes = MemoryClient(
-            endpoints: areNamed ? try client.parsedEndpoints() : [local], options: client.options(agentID: nil))
+            endpoints: areNamed ? try client.store.nodes() : [local], options: client.options(agentID: nil))
         var examination = Examination(nodes, expectsNodes: areNamed, version: productVersion)
         examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.defaultDirectories)
         examination.lacksModel = !areNamed && ModelOffer.isModelMissing
@@ -59,15 +58,14 @@ struct DoctorCommand: AsyncParsableCommand {
         }
         if case .directory(let path) = trust { examination.certificates = path }
         if client.endpoints == nil, client.connection == nil, dataDirectory == nil {
-            examination.otherStores = await Self.otherStores(orServerAt: local)
-            examination.agentEnvironment = ActiveConnection.shellEnvironment
+            examination.otherStores = await Self.otherStores(than: client.store, orServerAt: local)
+            examination.agentEnvironment = environment
         }
         if examination.agentEnvironment != nil || client.connection == SavedConnections.personal {
             examination.personal = PersonalCommand.node.directory
         }
-        let endpoints = nodes.endpoints.map(\.description).joined(separator: ",").shellWord
-        let flags = "--endpoints \(endpoints)" + (client.certs.map { " --certs \($0.shellWord)" } ?? "")
-        examination.storeFlags = (areNamed ? ActiveConnection.name : nil).map { "--connection \($0)" } ?? flags
+        examination.store =
+            areNamed ? client.store : try StoreConnection(nodes: local.description, certificates: client.certs)
 
         let progress = ProgressLine()
         progress.show("checking")
@@ -85,8 +83,10 @@ struct DoctorCommand: AsyncParsableCommand {
     }
 
     /// Finds the agents whose store is not that of the user's commands, and a personal node that a server hides.
-    private static func otherStores(orServerAt server: Endpoint) async -> [(text: String, advice: String)] {
-        let (environment, own) = (ProcessInfo.processInfo.environment, await ActiveConnection.store(orServerAt: server))
+    private static func otherStores(
+        than commands: StoreConnection, orServerAt server: Endpoint
+    ) async -> [(text: String, advice: String)] {
+        let (environment, own) = (ProcessInfo.processInfo.environment, await commands.location(orServerAt: server))
         var found = [(text: String, advice: String)]()
         for client in AgentClient.allCases {
             do {
@@ -97,16 +97,16 @@ struct DoctorCommand: AsyncParsableCommand {
                         ("\(client) uses \(store)", "mneme mcp install --client \(client) --connection default"))
                 }
                 guard store.isApart(from: own) else { continue }
-                let advice = ActiveConnection.advice(toShare: own, with: client, entry)
+                let advice = commands.advice(toShare: own, with: client, entry)
                 found.append(("\(client) uses \(store), but your commands use \(own)", advice))
             } catch {
                 found.append(("cannot tell which store \(client) uses: \(error)", "correct that file"))
             }
         }
         let personal = PersonalCommand.node.directory.path
-        if found.isEmpty, !ClientArguments.areNamed(nil), case .nodes = own, access(personal + "/data", F_OK) == 0 {
+        if found.isEmpty, commands.endpoints == nil, case .nodes = own, access(personal + "/data", F_OK) == 0 {
             let text = "`mneme mcp` uses your personal node in \(personal), but your commands use \(own)"
-            found.append((text, ActiveConnection.commands(toUse: own)))
+            found.append((text, commands.commands(toUse: own)))
         }
         return found
     }

@@ -8,8 +8,8 @@ import Posix
 
 /// Creates an admin key when a cluster's first key lacks admin permission, so that the cluster can still be managed.
 enum FirstAdministrator {
-    /// Creates and saves the key. Clients that this process creates afterwards use it.
-    static func make(isGradual: Bool, _ client: ClientArguments) async throws {
+    /// Creates and saves the key, and returns the arguments with that key.
+    static func make(isGradual: Bool, _ client: ClientArguments) async throws -> ClientArguments {
         let secret = PresentedCredentials.generateSecret()
         let hash = SHA256Digest.of(Array(secret.utf8))
         // Save the secret before the cluster starts to require keys. Standard output is reserved for the requested key.
@@ -28,21 +28,23 @@ enum FirstAdministrator {
         {
             _ = try await CredentialArguments.recovered(secret, after: error, client)
         }
-        setenv(ClientOptions.keyVariable, secret, 1)
-        let quoted = path.replacing("'", with: #"'\''"#)
+        let quoted = path.quotedShellWord
         Console.error(
             """
             this is the cluster's first key, so an admin key was also created to manage the cluster. To use the admin \
             key:
             """
         )
-        Console.error("  export \(ClientOptions.keyVariable)=$(cat '\(quoted)')")
-        let nodes = SavedConnection(try client.parsedEndpoints(), apiKey: nil)
+        Console.error("  export \(ClientOptions.keyVariable)=$(cat \(quoted))")
+        let nodes = SavedConnection(try client.store.nodes(), apiKey: nil)
         let certificates = nodes.certificates.map { " --certs \($0.shellWord)" } ?? ""
         Console.error("or save it for `--connection admin`:")
         Console.error(
-            "  mneme connection add admin --endpoints \(nodes.endpoints.shellWord)\(certificates) --api-key-file '\(quoted)'"
+            "  mneme connection add admin --endpoints \(nodes.endpoints.shellWord)\(certificates) --api-key-file \(quoted)"
         )
+        var administrator = client
+        administrator.store = client.store.using(apiKey: secret)
+        return administrator
     }
 
     private static func save(_ secret: String, as name: String) throws -> String {

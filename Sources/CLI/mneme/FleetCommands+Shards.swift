@@ -67,7 +67,7 @@ extension FleetCommands {
             let isLoopback = { (node: Endpoint) in
                 node.host.hasPrefix("127.") || ["localhost", "::1"].contains(node.host)
             }
-            let nodes = try ClientArguments.endpoints(addresses, certs: client.certs)
+            let nodes = try Endpoint.list(parsing: addresses, trust: client.store.trust)
             if !nodes.allSatisfy(isLoopback), let local = fleet.client.endpoints.first(where: isLoopback) {
                 throw ToolError(
                     "the new shard could not reach this cluster at \(local); first run `mneme fleet init --addresses URLS`"
@@ -160,7 +160,7 @@ extension ClientArguments {
     /// Returns the base URLs of a shard's nodes.
     /// - Parameter addresses: Written like `--endpoints`, which is also the default.
     fileprivate func shardURLs(_ addresses: String?) throws -> [String] {
-        let nodes = try Self.endpoints(addresses ?? endpoints, certs: certs)
+        let nodes = try addresses.map { try Endpoint.list(parsing: $0, trust: store.trust) } ?? store.nodes()
         if let socket = nodes.first(where: { $0.socketPath != nil }) {
             throw ToolError("other shards cannot reach \(socket); give the nodes' addresses as http://HOST:PORT")
         }

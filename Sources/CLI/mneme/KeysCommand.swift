@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import JSON
 import Operations
+import PersonalNode
 import Posix
 
 /// `mneme keys`: manages API keys. Secrets are generated locally, and only their hashes are sent to the cluster.
@@ -59,8 +60,8 @@ struct KeysCommand: AsyncParsableCommand {
             try proof.generateIssuer()
             do { try await proof.make(at: KeysCommand.path, body, client) } catch let error as ClientError {
                 guard case .refused(_, 409, let text) = error, text == KeyCommand.firstKeyText else { throw error }
-                try await FirstAdministrator.make(isGradual: gradually, client)
-                try await proof.make(at: KeysCommand.path, body, client)
+                let administrator = try await FirstAdministrator.make(isGradual: gradually, client)
+                try await proof.make(at: KeysCommand.path, body, administrator)
             }
         }
     }
@@ -299,7 +300,7 @@ struct CredentialArguments: ParsableArguments {
         guard case .refused(_, 401, _) = error else { throw error }
         var options = client.options(agentID: nil)
         options.apiKey = secret
-        let owner = MemoryClient(endpoints: try client.parsedEndpoints(), options: options)
+        let owner = MemoryClient(endpoints: try client.store.nodes(), options: options)
         do throws(ClientError) { return try await owner.document("GET", "/api/v2/whoami") } catch {
             guard case .refused(_, 401, _) = error else { throw inDoubt }
             throw error

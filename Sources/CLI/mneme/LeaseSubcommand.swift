@@ -131,20 +131,17 @@ struct LeaseSubcommand: ParsableCommand {
         }
 
         /// The variables that make `mneme` in the command write to the same cluster, as the same agent, under the lease.
-        private func environment(_ lease: HeldLease) -> [String: String] {
+        private func environment(_ lease: HeldLease) -> [String: String?] {
             // The leases of enclosing runs guard the command too, unless they belong to another cluster.
             let inherited = ProcessInfo.processInfo.environment
             let isSameCluster =
                 holder.client.endpoints == nil || holder.client.endpoints == inherited["MNEME_ENDPOINTS"]
             let outer = isSameCluster ? inherited[ClientOptions.leaseVariable] ?? "" : ""
-            let variables: [String: String?] = [
-                ClientOptions.leaseVariable: outer.isEmpty ? lease.condition : lease.condition + ", " + outer,
-                "MNEME_LEASE_TOKEN": String(lease.token),
-                "MNEME_ENDPOINTS": holder.client.endpoints, "AI_MEMORY_AGENT_ID": holder.agentId,
-                ClientOptions.keyVariable: holder.client.apiKey,
-                ClientTrust.variable: holder.client.certs.map { URL(fileURLWithPath: $0).path },
-            ]
-            return variables.compactMapValues { $0 }
+            var variables = holder.client.store.environment
+            variables[ClientOptions.leaseVariable] = outer.isEmpty ? lease.condition : lease.condition + ", " + outer
+            variables["MNEME_LEASE_TOKEN"] = String(lease.token)
+            if let agent = holder.agentId { variables["AI_MEMORY_AGENT_ID"] = agent }
+            return variables
         }
 
         private func release(_ lease: HeldLease, _ cluster: MemoryClient) async {

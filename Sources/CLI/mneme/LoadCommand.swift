@@ -1,6 +1,7 @@
 import ArgumentParser
 import Client
 import Drills
+import PersonalNode
 
 /// `mneme load`: runs `LoadGenerator` against a cluster and prints the result as one line of JSON.
 struct LoadCommand: AsyncParsableCommand {
@@ -41,9 +42,10 @@ struct LoadCommand: AsyncParsableCommand {
     var timeout = 5.0
 
     func run() async throws {
+        let store = try StoreConnection(nodes: endpoints)
         let nodes: [Endpoint]
         do {
-            nodes = try ClientArguments.endpoints(endpoints)
+            nodes = try store.nodes()
         } catch {
             throw ValidationError("--endpoints: \(error)")
         }
@@ -51,6 +53,7 @@ struct LoadCommand: AsyncParsableCommand {
             endpoints: nodes, clients: clients, seconds: seconds, warmupSeconds: warmup, operation: operation,
             sizeBytes: size, keys: keys, titleWords: titleWords, seed: seed, timeoutSeconds: timeout)
         options.namespace = namespace
+        options.apiKey = store.options().apiKey
         do {
             try options.validate()
         } catch {

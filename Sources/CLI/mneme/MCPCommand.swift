@@ -57,13 +57,13 @@ struct MCPCommand: ParsableCommand {
                 options: client.options(agentID: agentId ?? environment["AI_MEMORY_AGENT_ID"]),
                 legacyDatabase: legacy.database(flag: db),
                 model: profile == .agent ? nil : legacy.languageModel(for: offer.tier),
-                changeOfStore: { try ActiveConnection.changeOfDefault() })
+                changeOfStore: { [store = client.store] in try store.changeOfDefault() })
             await relay.run()
         }
 
         func destination() throws -> Destination {
-            ClientArguments.areNamed(client.endpoints)
-                ? .cluster(try client.parsedEndpoints()) : .personal(PersonalCommand.node)
+            client.store.endpoints != nil
+                ? .cluster(try client.store.nodes()) : .personal(PersonalCommand.node)
         }
     }
 }

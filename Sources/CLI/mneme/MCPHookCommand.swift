@@ -40,7 +40,8 @@ extension MCPCommand {
                 try await handle(JSONValue.parse(Array(FileHandle.standardInput.readToEnd() ?? Data())))
             } catch {
                 Console.error(block: "mneme: the hook did nothing: \(error)")
-                Self.reportFailure.withLock { $0.take() }?(String("\(error)".prefix { $0 != "\n" }))
+                Self.reportFailure.withLock { $0.take() }?(
+                    String("\(error)".replacing(":\n  ", with: ": ").prefix { $0 != "\n" }))
             }
         }
 
@@ -104,8 +105,7 @@ extension MCPCommand {
         private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notice: String?) {
             if let namespace = server.namespace { return (namespace, nil) }
             async let described = Checkout()
-            let resolver = ProjectResolver(
-                try server.destination(), options: server.client.options(agentID: nil), waitsForRestarts: false)
+            let resolver = ProjectResolver(try server.destination(), options: server.client.options(agentID: nil))
             try await resolver.connect()
             let checkout = await described
             let project = try await resolver.project(of: checkout, to: .read)
@@ -132,7 +132,8 @@ extension MCPCommand {
             if !output.isEmpty { Console.write(output.text + "\n") }
         }
 
-        /// Takes on the environment of the client's entry, and returns its arguments.
+        /// Returns the arguments of the client's entry. The hook takes on its whole environment, as `mneme mcp` has it,
+        /// because an entry may also set proxies, certificate authorities and directories.
         private func adoptEntry(in directory: String) throws -> Serve {
             let environment = ProcessInfo.processInfo.environment
             let file = ClientFile(client, path: file ?? client.paths(environment)[0])
@@ -161,7 +162,7 @@ extension MCPCommand {
                 ("--namespace", server.namespace), ("--agent-id", server.agentId),
                 ("--endpoints", server.client.endpoints), ("--certs", server.client.certs),
                 // Unlike an agent, a command would otherwise prefer a server on this machine.
-                ("--connection", ClientArguments.areNamed(server.client.endpoints) ? nil : SavedConnections.personal),
+                ("--connection", server.client.store.endpoints != nil ? nil : SavedConnections.personal),
             ]
             let words = options.compactMap { flag, value in value.map { "\(flag)=\($0)" } }
             let endpoints = try server.destination().endpoints.map(\.description).sorted()
@@ -170,7 +171,7 @@ extension MCPCommand {
                 _ = try ChildProcess(
                     executable: SystemText.ownExecutable(),
                     arguments: ["mcp", "capture", "--queue=\(queue)"] + words + last,
-                    outputPath: output, input: STDIN_FILENO)
+                    outputPath: output, environment: server.client.store.environment, input: STDIN_FILENO)
             }
             try start(["--", transcript], output: log.path)
             for other in try PendingCapture(transcript, queue: queue).retries() {

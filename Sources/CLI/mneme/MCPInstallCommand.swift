@@ -122,13 +122,13 @@ extension MCPCommand {
                     "Unless you allow the tools, claude asks before it uses them, and `claude -p` denies them. To allow "
                         + #"them, put "permissions": {"allow": ["mcp__mneme"]} into \#(settings)"#)
             }
-            try ActiveConnection.choose(nil, endpoints: nil)
+            let commands = try StoreConnection(.init())
             if endpoints == nil, connection == nil {
-                let own = await ActiveConnection.store()
+                let own = await commands.location()
                 if store.isApart(from: own) {
                     notes.append("There are two stores: the agent uses \(store), but your commands use \(own).")
                     notes.append(
-                        "To share one, run: " + ActiveConnection.advice(toShare: own, with: target.client, entry))
+                        "To share one, run: " + commands.advice(toShare: own, with: target.client, entry))
                 }
             }
             try target.apply(
@@ -184,8 +184,9 @@ extension MCPCommand {
         /// Writes the store that the options or the shell name, if they name one.
         /// - Returns: The directory of the certificates that were given.
         private func chooseStore(of entry: inout ServerEntry, among saved: SavedConnections) throws -> String? {
-            if connection == nil, ClientArguments.areNamed(endpoints) {
-                let given = SavedConnection(try ClientArguments.endpoints(endpoints, certs: certs), apiKey: nil)
+            if connection == nil, StoreConnection.namesNodes(endpoints) {
+                let given = SavedConnection(
+                    try StoreConnection(nodes: endpoints, certificates: certs).nodes(), apiKey: nil)
                 entry[.connection] = nil
                 entry[.endpoints] = given.endpoints
                 // With certificates, the entry's endpoints would use TLS.

@@ -3,6 +3,7 @@ import Benchmarks
 import Client
 import ClusterTools
 import Drills
+import PersonalNode
 import Posix
 
 /// `mneme measure`: benchmarks for requests, the state machine, migration and recall.
@@ -26,7 +27,7 @@ struct MeasureCommand: AsyncParsableCommand {
         func run() async throws {
             let console = Console()
             do {
-                let measurement = try APILatencyMeasurement(try client.parsedEndpoints(), memories: memories)
+                let measurement = try APILatencyMeasurement(try client.client(), memories: memories)
                 let rows = try await measurement.run { console.progress($0) }
                 console.line(APILatencyMeasurement.table(rows, memories: memories))
             } catch let error as ToolError {

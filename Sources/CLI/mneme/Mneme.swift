@@ -1,4 +1,5 @@
 import ArgumentParser
+import Client
 import Foundation
 import MCP
 import Version
@@ -106,6 +107,10 @@ struct Mneme: AsyncParsableCommand {
     /// Prints the error to the appropriate stream and exits.
     private static func end(with error: any Error) -> Never {
         if let usage = error as? UsageError { ProcessLifecycle.end(ExitStatus.usage, saying: usage.text) }
+        if (error as? ClientError)?.status == 401 {
+            ProcessLifecycle.end(
+                ExitStatus.failure, saying: "Error: \(error); give the key with \(ClientOptions.keyVariable)")
+        }
         let code = exitCode(for: error)
         if code == .validationFailure { ProcessLifecycle.end(ExitStatus.usage, saying: fullMessage(for: error)) }
         guard code.isSuccess else { ProcessLifecycle.end(code.rawValue, saying: fullMessage(for: error)) }

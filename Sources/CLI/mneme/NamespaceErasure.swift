@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import JSON
 import Operations
+import PersonalNode
 import Posix
 import StoreAccess
 
@@ -36,7 +37,7 @@ struct NamespaceErasure {
             MemoryOutput.warn("not erased: \(id), which was derived from an erased memory")
         }
         for list in lists { MemoryOutput.warn(list["warning"]?.stringValue) }
-        warnOfSimilarPlaces(in: lists)
+        warnOfSimilarPlaces(in: lists, of: arguments.client.store)
         let isEmpty = all("ids").isEmpty && records == 0
         if isEmpty, all("moved").isEmpty {
             MemoryOutput.warn("\(namespace) had no memory and no live record; check its spelling")
@@ -45,15 +46,16 @@ struct NamespaceErasure {
         try await arguments.follow(reports, cluster, as: .init(text: subject, isEmpty: isEmpty))
     }
 
-    private func warnOfSimilarPlaces(in lists: [JSONValue]) {
+    private func warnOfSimilarPlaces(in lists: [JSONValue], of store: StoreConnection) {
         var commands = lists.flatMap { $0.texts("similar_namespaces") }.map {
-            ("the namespace \($0)", "mneme erase --namespace=\($0.shellWord)")
+            ("the namespace \($0)", store.command(["erase", "--namespace=" + $0]))
         }
         for labels in lists.flatMap({ $0.rows("similar_spaces") }) {
             let space = RecordsCommand.Space(labels: labels.arrayValue?.compactMap(\.stringValue) ?? []).text
-            // A dash would begin an option.
-            let argument = space.hasPrefix("-") ? labels.text : space
-            commands.append(("the records in \(space)", "mneme records erase \(argument.shellWord) --subtree --labels"))
+            // A dash would begin an option, and JSON spells a control character more plainly than a shell.
+            let argument = space.utf8.starts(with: "-".utf8) || space.escapedLine != space ? labels.text : space
+            commands.append(
+                ("the records in \(space)", store.command(["records", "erase", argument, "--subtree", "--labels"])))
         }
         var shown = Set<[UInt8]>()
         for (place, command) in commands where shown.insert(Array(command.utf8)).inserted {

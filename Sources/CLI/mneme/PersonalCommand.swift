@@ -141,9 +141,9 @@ extension ClientArguments {
     /// The endpoints for memory commands: those given or saved, else a server on this machine, else the personal node.
     /// Cluster commands never fall back to the personal node, because that would hide a server that is down.
     func memoryEndpoints() async throws -> [Endpoint] {
-        if Self.areNamed(endpoints) { return try parsedEndpoints() }
-        let isChosen = ActiveConnection.name == SavedConnections.personal
-        if !isChosen, await PersonalNode.isServed(at: .default) { return try parsedEndpoints() }
+        if store.endpoints != nil { return try store.nodes() }
+        let isChosen = store.name == SavedConnections.personal
+        if !isChosen, await PersonalNode.isServed(at: .default) { return try store.nodes() }
         let node = PersonalCommand.node
         let deadline = ContinuousClock.now + .seconds(timeout)
         if !isChosen, try await node.report(until: deadline) == nil {
@@ -156,9 +156,5 @@ extension ClientArguments {
 
     func memoryClient(agentID: String? = nil) async throws -> MemoryClient {
         MemoryClient(endpoints: try await memoryEndpoints(), options: options(agentID: agentID))
-    }
-
-    static func areNamed(_ endpoints: String?) -> Bool {
-        endpoints != nil || ProcessInfo.processInfo.environment["MNEME_ENDPOINTS"]?.isEmpty == false
     }
 }

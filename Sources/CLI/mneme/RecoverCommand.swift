@@ -1,6 +1,7 @@
 import ArgumentParser
 import Client
 import ClusterTools
+import PersonalNode
 import Server
 
 /// `mneme recover`: replaces a damaged node with a new one that gets its data from the peers.
@@ -49,7 +50,8 @@ struct RecoverCommand: AsyncParsableCommand {
             identity: found?.identity ?? 0, incarnations: NodeRebuild.knownIncarnations(in: directory),
             addresses: Set((found?.members ?? []).compactMap { $0.address?.description }))
         do {
-            let ticket = try await ClusterJoin(endpoints: endpoints).rejoin(
+            let apiKey = try StoreConnection(nodes: fromPeers).options().apiKey
+            let ticket = try await ClusterJoin(endpoints: endpoints, apiKey: apiKey).rejoin(
                 replacing: replaces ?? found?.nodeID, at: address, in: found?.clusterName,
                 previousAddress: replaces == nil ? found?.address?.description : nil,
                 evidence: replaces == nil ? traces : nil, region: region)

@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Foundation
 import Logging
+import PersonalNode
 import Server
 
 /// `mneme serve`: runs one node. Without flags it is a single-node cluster in ./mneme-data.
@@ -224,7 +225,7 @@ struct ServeCommand: AsyncParsableCommand {
             throw ValidationError("\(flag): \(error)")
         }
         for index in endpoints.indices { endpoints[index].allowsProxy = false }
-        let apiKey = try ClientOptions.environmentKey ?? keys.sharedKey()
+        let apiKey = try StoreConnection(nodes: nodes).options().apiKey ?? keys.sharedKey()
         return ClusterSurvey(endpoints: endpoints, apiKey: apiKey, trust: trust)
     }
 }

@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Foundation
 import Import
+import PersonalNode
 import Posix
 
 /// `mneme sync-daemon`: keeps a cluster in sync with running v0.6.3 nodes.
@@ -49,7 +50,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
         guard (clientCert == nil) == (clientKey == nil) else {
             throw ValidationError("--client-cert and --client-key are required together")
         }
-        do { _ = try ClientArguments.endpoints(endpoints) } catch { throw ValidationError("\(error)") }
+        do { _ = try StoreConnection(nodes: endpoints).nodes() } catch { throw ValidationError("\(error)") }
     }
 
     func run() async throws {
@@ -63,12 +64,12 @@ struct SyncDaemonCommand: AsyncParsableCommand {
     }
 
     private func options() throws -> SyncDaemon.Options {
-        try ActiveConnection.choose(nil, endpoints: endpoints)
+        let store = try StoreConnection(.init(endpoints: endpoints))
         let environment = ProcessInfo.processInfo.environment
         var options = SyncDaemon.Options(
-            peers: try SyncPeer.list(parsing: peers), endpoints: try ClientArguments.endpoints(endpoints),
+            peers: try SyncPeer.list(parsing: peers), endpoints: try store.nodes(),
             stateFile: state)
-        options.clusterAPIKey = ClientOptions.environmentKey
+        options.cluster = store.options()
         options.apiKey = apiKey
         options.interval = .seconds(max(1, interval))
         options.batchSize = max(1, batchSize)

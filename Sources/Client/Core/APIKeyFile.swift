@@ -13,7 +13,7 @@ package enum APIKeyFile {
     private static let lastKeys = Mutex([String: String]())
 
     /// Returns the file's key. While the file is missing or empty, as during a rewrite, it returns the last one.
-    static func key(at path: String) throws(ClientError) -> String {
+    package static func key(at path: String) throws(ClientError) -> String {
         var problem = "it is empty"
         do {
             let key = try read(path)

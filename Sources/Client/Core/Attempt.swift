@@ -24,9 +24,10 @@ enum Attempt: Sendable {
                 isPersistent: status < 499 && status != 408 && status != 429)
         } else if status == 503, !ErrorText.saysCommitted(response) {
             // A 503 means either that nothing was written or that the outcome is unknown. The body says which.
+            let message = ErrorText.message(of: response)
             self = .failed(
-                failure("503 \(ErrorText.message(of: response))"),
-                mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response), isPersistent: false, isUnavailable: true)
+                failure("503 \(message)"), mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response),
+                isPersistent: LastingRefusal(message).map(request.finalRefusals.contains) == true, isUnavailable: true)
         } else {
             self = .answered(response)
         }

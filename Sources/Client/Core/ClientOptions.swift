@@ -65,6 +65,12 @@ public struct ClientOptions: Hashable, Sendable {
         self.limits = limits
     }
 
+    /// Takes the key of other options, which belong to the same endpoints.
+    package mutating func useKey(of other: ClientOptions) {
+        apiKey = other.apiKey
+        apiKeyFile = other.apiKeyFile
+    }
+
     /// Returns the key for the next request.
     package func currentKey() throws(ClientError) -> String? {
         guard let apiKeyFile else { return apiKey }

@@ -37,7 +37,7 @@ public final class ChildProcess: Sendable {
     ///   - output: A descriptor to use as standard output, instead of the file.
     /// - Throws: `ToolError` naming the executable or the file.
     public init(
-        executable: String, arguments: [String], outputPath: String, environment: [String: String] = [:],
+        executable: String, arguments: [String], outputPath: String, environment: [String: String?] = [:],
         input: Int32? = nil, output: Int32? = nil
     ) throws(ToolError) {
         let request = SpawnRequest(

@@ -17,7 +17,7 @@ public final class ForegroundJob: Sendable {
 
     /// Starts the command. A process can have only one job at a time.
     /// - Parameter environment: Variables to add to this process's environment.
-    public init(executable: String, arguments: [String], environment: [String: String]) throws(ToolError) {
+    public init(executable: String, arguments: [String], environment: [String: String?]) throws(ToolError) {
         for number in [SIGTSTP, SIGTTIN, SIGTTOU] { signal(number, SIG_IGN) }
         var request = SpawnRequest(executable: executable, arguments: arguments, environment: environment)
         // SIGHUP stays ignored under `nohup`.

@@ -9,8 +9,8 @@ struct SpawnRequest {
     var executable: String
     /// The arguments, without the program's own name.
     var arguments: [String]
-    /// These variables are added to the environment of this process.
-    var environment: [String: String] = [:]
+    /// These variables are added to the environment of this process. Nil removes one.
+    var environment: [String: String?] = [:]
     var hasOwnSession = false
     /// The signals that the child ignores if this process does.
     var inheritedSignals: [Int32] = []
@@ -64,7 +64,8 @@ struct SpawnRequest {
     }
 
     private func environmentWords() -> [UnsafeMutablePointer<CChar>?] {
-        let all = ProcessInfo.processInfo.environment.merging(environment) { _, own in own }
+        let all = ProcessInfo.processInfo.environment.mapValues(Optional.some).merging(environment) { $1 }
+            .compactMapValues(\.self)
         return all.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
     }
 }

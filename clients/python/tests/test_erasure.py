@@ -1,6 +1,7 @@
 """The erasure of a namespace."""
 
 import asyncio
+import json
 import unicodedata
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -103,3 +104,15 @@ def test_all_shards_of_a_fleet_are_erased(tmp_path: Path) -> None:
         assert (len(erasure.ids), erasure.records, erasure.complete) == (5, 4, True)
         assert files_with(SECRET, tmp_path) == []
         assert db.count() == 1
+
+
+def test_leftovers_are_those_of_the_command_line(db: Client) -> None:
+    for case in json.loads((Path(__file__).parents[3] / "Tests/Integration/CommandLine/erasures.json").read_text()):
+        for namespace in case["namespaces"]:
+            db.remember("text", namespace=namespace)
+        for space in case["spaces"]:
+            db.records.put(space, "k", 1)
+        erasure = db.erase_namespace(case["erase"])
+        assert erasure.records == len(case["erased_spaces"])
+        assert erasure.similar_namespaces == case["similar_namespaces"]
+        assert erasure.similar_spaces == sorted(map(tuple, case["similar_spaces"]))

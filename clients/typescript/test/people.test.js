@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect, InvalidRequest } from "mnemedb";
-import { mneme, mock, newDirectory, serve } from "./nodes.js";
+import { mneme, mock, newDirectory, ROOT, serve } from "./nodes.js";
 
 const SECRET = "zanzibarquokka";
 
@@ -90,6 +90,20 @@ test("an erasure names what it left, and takes no memory for its namespace", asy
   });
   assert.equal(warnings().length, 4);
   assert.match((await db.erase({ namespace: "nobody" })).warning, /nothing to erase/);
+});
+
+test("an erasure names the same leftovers as the command line", async (t) => {
+  recordWarnings(t);
+  const db = connect((await serve(t)).address);
+  for (const wanted of JSON.parse(readFileSync(join(ROOT, "Tests/Integration/CommandLine/erasures.json"), "utf8"))) {
+    for (const namespace of wanted.namespaces) await db.remember("text", { namespace });
+    for (const space of wanted.spaces) await db.records.put(space, "k", 1);
+    const { records, similarNamespaces, similarSpaces } = await db.erase({ namespace: wanted.erase }, { waitSecs: 60 });
+    assert.deepEqual(
+      [records, similarNamespaces, similarSpaces.sort()],
+      [wanted.erased_spaces.length, wanted.similar_namespaces, wanted.similar_spaces.sort()],
+    );
+  }
 });
 
 test("an erasure announces all requests but its last, and warns of an older node", async (t) => {

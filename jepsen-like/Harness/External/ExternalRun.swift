@@ -92,7 +92,7 @@ public struct ExternalRun: Sendable {
         var words = ["mneme", "erase", "--namespace", namespace]
         words += ["--endpoints", options.endpoints.map(\.url).joined(separator: ",")]
         if case .directory(let path) = options.endpoints.first?.trust { words += ["--certs", path] }
-        return words.map(RunOptions.shellWord).joined(separator: " ")
+        return words.shellCommand
     }
 
     /// Lists what the run cannot check from outside.

@@ -108,17 +108,12 @@ public struct RunOptions: Sendable {
         if clientMutant { arguments.append("--client-mutant") }
         if isTestBuild { arguments.append("--test-build") }
         if let name = sabotage?.rawValue ?? lie?.name { arguments += ["--sabotage", name] }
-        return arguments.map(Self.shellWord).joined(separator: " ")
+        return arguments.shellCommand
     }
 
     /// The whole command line that repeats this run from the same directory.
     public var commandLine: String {
-        let program = Self.shellWord(CommandLine.arguments[0])
-        return ([program, command] + pathArguments.map(Self.shellWord)).joined(separator: " ")
-    }
-
-    static func shellWord(_ word: String) -> String {
-        word.wholeMatch(of: /[\w,.:\/=+-]+/) != nil ? word : "'" + word.replacing("'", with: "'\\''") + "'"
+        ([CommandLine.arguments[0].shellWord, command] + pathArguments.map(\.shellWord)).joined(separator: " ")
     }
 
     /// Returns the settings for the first line of the history.

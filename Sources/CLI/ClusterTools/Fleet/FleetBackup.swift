@@ -134,7 +134,7 @@ public final class FleetBackup: Sendable {
         guard !shard.name.contains("/") else { throw ToolError("its name contains a slash") }
         let client = try fleet.client(of: shard)
         // Any node that responds may send the backup, and a restored copy would send outdated data.
-        for (address, result) in zip(shard.addresses, await ClusterPoller(endpoints: client.endpoints).poll()) {
+        for (address, result) in zip(shard.addresses, await ClusterPoller(client).poll()) {
             guard let node = result.report, let problem = status.problem(of: node.document, as: shard) else { continue }
             throw ToolError("\(address): \(problem)")
         }

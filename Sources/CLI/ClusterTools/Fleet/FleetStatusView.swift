@@ -13,7 +13,7 @@ public struct FleetStatusView: Sendable {
         var problems: [String] = []
 
         init(of shard: FleetStatus.Shard, in status: FleetStatus, _ client: MemoryClient) async {
-            let poller = ClusterPoller(endpoints: client.endpoints)
+            let poller = ClusterPoller(client)
             var serving: [NodeReport] = []
             for (address, result) in zip(shard.addresses, await poller.poll()) {
                 if case .denied(let reason) = result { problems.append("\(address): \(reason)") }

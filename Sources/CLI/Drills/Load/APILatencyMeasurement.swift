@@ -28,11 +28,11 @@ public struct APILatencyMeasurement: Sendable {
     private let memories: Int
 
     /// - Parameter memories: The number of memories to store before measuring, from 1,000 to 1,000,000.
-    public init(_ endpoints: [Endpoint], memories: Int) throws(ToolError) {
+    public init(_ client: MemoryClient, memories: Int) throws(ToolError) {
         guard (1_000...1_000_000).contains(memories) else {
             throw ToolError("memories must be 1000 to 1000000 (got \(memories))")
         }
-        client = MemoryClient(endpoints: endpoints)
+        self.client = client
         self.memories = memories
     }
 

@@ -65,7 +65,7 @@ public enum LoadGenerator {
                     method: "GET",
                     target: "/api/v1/memories?namespace=\(options.namespace)&limit=\(pageSize)&offset=\(ids.count)"
                 )
-                if let key = ClientOptions().apiKey { request.headers.append(.init("X-API-Key", key)) }
+                if let key = options.apiKey { request.headers.append(.init("X-API-Key", key)) }
                 let bytes = try request.prepared(for: connection.endpoint)
                 let response = try await connection.exchange(bytes, timeout: .seconds(30)).get()
                 guard response.status == 200 else {

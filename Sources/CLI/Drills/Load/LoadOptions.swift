@@ -44,6 +44,7 @@ public struct LoadOptions: Hashable, Sendable {
     public var timeoutSeconds: Double
     /// The namespace of the memories. It must need no escaping in JSON or in a query.
     public var namespace = "load"
+    public var apiKey: String?
 
     public static let clientsMax = 4096
     public static let sizeBytesMax = 65_536

@@ -50,14 +50,12 @@ struct LoadRequests {
 
     private mutating func key() -> Int { Int(generator.next() % UInt64(options.keys)) }
 
-    private static let keyHeader = ClientOptions().apiKey.map { "X-API-Key: \($0)\r\n" } ?? ""
-
     private func request(_ line: String, _ headers: String, _ body: [UInt8]) -> ByteBuffer {
         var buffer = ByteBuffer()
         buffer.reserveCapacity(192 + headers.utf8.count + body.count)
         let line = endpoint.pathPrefix.isEmpty ? line : line.replacing(" ", with: " " + endpoint.pathPrefix)
         buffer.writeString("\(line) HTTP/1.1\r\nHost: \(endpoint.hostHeader)\r\n")
-        buffer.writeString(Self.keyHeader)
+        if let key = options.apiKey { buffer.writeString("X-API-Key: \(key)\r\n") }
         buffer.writeString(headers)
         buffer.writeString("\r\n")
         buffer.writeBytes(body)

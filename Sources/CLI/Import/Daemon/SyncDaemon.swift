@@ -13,7 +13,8 @@ public struct SyncDaemon: Sendable {
         public var peers: [SyncPeer]
         /// The addresses of the cluster's nodes.
         public var endpoints: [Endpoint]
-        public var clusterAPIKey: String?
+        /// Their key is sent to the own cluster.
+        public var cluster = ClientOptions(apiKey: nil)
         /// The API key that is sent to the peers.
         public var apiKey: String?
         /// The daemon's agent id on both sides. It should stay the same, because peers keep a row of sync progress for
@@ -58,11 +59,9 @@ public struct SyncDaemon: Sendable {
             throw ToolError("\(error)")
         }
         ledger = try SyncLedger(path: options.stateFile)
-        client = MemoryClient(
-            endpoints: options.endpoints,
-            options: ClientOptions(
-                agentID: options.agentID, apiKey: options.clusterAPIKey,
-                limits: HTTPConnection.Limits(responseBytesMax: 1 << 30)))
+        var own = ClientOptions(agentID: options.agentID, limits: HTTPConnection.Limits(responseBytesMax: 1 << 30))
+        own.useKey(of: options.cluster)
+        client = MemoryClient(endpoints: options.endpoints, options: own)
     }
 
     /// Syncs with all peers until the task is cancelled.

@@ -1,4 +1,5 @@
 import APICodec
+import Client
 import ClusterTools
 import JSON
 import StoreAccess
@@ -106,7 +107,7 @@ enum AgentCommands {
         do {
             let result = try await store.send("POST", StoreClient.path("pending", id) + "/reject")
             call.report(result, or: "rejected: \(id) (by \(result.string("decided_by")))")
-        } catch let refused as ErrorResponse where refused.status == 404 {
+        } catch let refused as ClientError where refused.status == 404 {
             throw CommandFailure("pending action not found or already decided: \(id)")
         }
     }

@@ -62,7 +62,7 @@ enum BackupCommands {
     private static func identity(of store: StoreClient) async throws -> String? {
         do {
             return try await store.get("/cluster/v1/status")[identityField]?.stringValue
-        } catch let refused as ErrorResponse where refused.status == 403 || refused.status == 404 {
+        } catch let refused as ClientError where refused.status == 403 || refused.status == 404 {
             return nil
         }
     }

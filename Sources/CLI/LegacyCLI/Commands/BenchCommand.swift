@@ -55,7 +55,7 @@ enum BenchCommand {
         // Invalid JSON and missing results need the same advice.
         guard let results = (try? JSONValue.parse(bytes))?["results"]?.arrayValue else {
             throw ToolError(
-                "baseline \(path) has no results; make one with: ai-memory bench --json > \(Files.quoted(path))")
+                "baseline \(path) has no results; make one with: ai-memory bench --json > \(path.shellWord)")
         }
         return results
     }

@@ -151,7 +151,7 @@ enum LifecycleCommands {
         do {
             let result = try await store.tool("forget", conditions)
             return result["archived"]?.boolValue == false
-        } catch is ErrorResponse {
+        } catch let refused as ClientError where refused.status != nil {
             // The server does not offer MCP tools, or will reject the real forget too.
             return call.usesDatabase && !NodeSettings(call.settings).archivesOnCollect
         }
@@ -262,7 +262,7 @@ enum LifecycleCommands {
                     namespace: namespace)
             }
             // An earlier run may have created a summary with the same title.
-            do { try await merge(as: title) } catch let refused as ErrorResponse where refused.status == 409 {
+            do { try await merge(as: title) } catch let refused as ClientError where refused.status == 409 {
                 try await merge(as: "\(title) \(Now.text)")
             }
         }
@@ -336,7 +336,7 @@ enum LifecycleCommands {
         do {
             let result = try await store.send("POST", StoreClient.path("archive", id) + "/restore")
             call.report(result, or: "restored: \(MemoryText.shortID(id))")
-        } catch let refused as ErrorResponse where refused.status == 404 {
+        } catch let refused as ClientError where refused.status == 404 {
             guard call.wantsJSON else { throw CommandFailure("not found in archive: \(id)") }
             call.print((["id": .string(id), "restored": false] as JSONValue).text)
         }

@@ -109,7 +109,8 @@ enum ServerCommands {
         let store = try await call.store()
         let state = call["state"] ?? (store.node.map { $0.directory.path + "/" } ?? "") + Database.syncStateName
         var options = SyncDaemon.Options(peers: peers, endpoints: store.endpoints, stateFile: state)
-        (options.clusterAPIKey, options.apiKey) = (store.options.apiKey, call["api-key"])
+        options.cluster = store.options
+        options.apiKey = call["api-key"]
         options.agentID = call.namedAgent ?? options.agentID
         options.interval = .seconds(call.count("interval").clamped(1...31_536_000))
         options.batchSize = call.count("batch-size").clamped(1...1_000_000)

@@ -69,7 +69,7 @@ extension Database {
         if Files.exists(sourcePath) {
             let aside = try moveAside(as: "replaced", keepsFile: true)
             Console.error(
-                "note: a database was moved onto \(name); the previous memories are in --db \(Files.quoted(aside))")
+                "note: a database was moved onto \(name); the previous memories are in --db \(aside.shellWord)")
         }
         for entry in Self.entries where Files.exists(other.path + entry) {
             try Files.move(other.path + entry, to: directory.path + entry)

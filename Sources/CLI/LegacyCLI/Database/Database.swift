@@ -41,7 +41,7 @@ struct Database: Sendable {
         guard let parent = Files.real(Files.parent(name)) else {
             throw ToolError(
                 "failed to open database \(name): its directory is missing; create it with: mkdir -p "
-                    + Files.quoted(Files.parent(name)))
+                    + Files.parent(name).shellWord)
         }
         guard Files.status(name).map({ $0.st_mode & S_IFMT == S_IFREG }) ?? !name.hasSuffix("/") else {
             throw ToolError(
@@ -103,7 +103,7 @@ struct Database: Sendable {
             Console.error(
                 """
                 note: \(name) was removed or emptied, so it starts empty; the previous memories are in --db \
-                \(Files.quoted(aside))
+                \(aside.shellWord)
                 """
             )
         }
@@ -137,7 +137,7 @@ struct Database: Sendable {
             """
             \(name) was copied or moved without its memories, which are in a directory beside the original: move that \
             directory to \(directory.path), or use `ai-memory backup` and `restore`. To start empty: rm \
-            \(Files.quoted(name))
+            \(name.shellWord)
             """
         )
     }
@@ -236,8 +236,8 @@ extension Database {
                     + "To go back to an earlier state, use `ai-memory backup` and `restore`")
         }
         if isPlaceholder || digest == source.digest { return try recordSource() }
-        let file = Files.quoted(name)
-        let command = "ai-memory --db \(Files.quoted(name))"
+        let file = name.shellWord
+        let command = "ai-memory --db \(name.shellWord)"
         Console.error(
             """
             warning: another program has changed \(name), and its changes are not in the store.

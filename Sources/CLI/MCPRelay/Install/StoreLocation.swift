@@ -40,15 +40,7 @@ public enum StoreLocation: Equatable, Sendable, CustomStringConvertible {
     public var addresses: Set<String> {
         switch self {
         case .personal(let directory): return [PersonalDirectory(path: directory).endpoint.description]
-        case .nodes(let text):
-            do {
-                let names = try Endpoint.list(parsing: text, trust: nil).map { endpoint in
-                    endpoint.socketPath == nil ? endpoint.authority + endpoint.pathPrefix : endpoint.description
-                }
-                return Set(names.map { $0.replacing("localhost:", with: "127.0.0.1:") })
-            } catch {
-                return [text]
-            }
+        case .nodes(let text): return Endpoint.addresses(in: text)
         case .unknown(let text): return [text]
         }
     }

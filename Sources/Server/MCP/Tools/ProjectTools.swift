@@ -53,7 +53,8 @@ enum ProjectTools {
             // Models fill in names such as `project` or `user`, and would never see the memory again.
             let own = call.project ?? "global"
             let isSeen =
-                project == "global" || (own + "/").hasPrefix(project + "/") || call.personal?.isShared(project) == true
+                project == "global" || own == project || own.isBelow(namespace: project)
+                || call.personal?.isShared(project) == true
             let warning = "Recall in this project (\(own)) will not find it. To keep it here, omit namespace."
             let advice =
                 "Related memories. If one is now outdated, call remember with the same text and replaces: its id."

@@ -21,7 +21,7 @@ struct ToolCall: Sendable {
     /// The patterns that the `agent` profile reads beside the project, or below the namespace that the call names.
     var shared: [String]? {
         guard let named = name("namespace"), named != project else { return personal?.shared }
-        return personal?.shared.filter { $0.hasPrefix(named + "/") }
+        return personal?.shared.filter { $0.isBelow(namespace: named) }
     }
     /// v0.6.3 reranks in this tier.
     var prefersReranking: Bool { featureTier == .autonomous }

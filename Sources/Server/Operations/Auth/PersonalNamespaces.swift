@@ -16,7 +16,8 @@ public struct PersonalNamespaces: Sendable {
         permit = caller.permit
         own = writable.first
         shared = grants(.read).filter { grant in
-            writable.contains(grant.root) || !grant.isSubtree || !personal.contains { $0.hasPrefix(grant.root + "/") }
+            writable.contains(grant.root) || !grant.isSubtree
+                || !personal.contains { $0.isBelow(namespace: grant.root) }
         }.map(\.pattern)
     }
 

@@ -47,11 +47,10 @@ extension StoreReader {
                 let policy = BoundPolicy(name: name, standard: try binding(of: name)?.memory),
                 try !subtreeRules().all.contains(where: { $0.pattern == name && $0.policy == policy.rules })
             else { continue }
-            func quoted(_ word: String) -> String { "'" + word.replacing("'", with: #"'\''"#) + "'" }
             let problem =
                 "\(span), but the policy of its standard holds only on \(fleet.shardName). To replace the policy of "
-                + "the subtree rule with it, run `mneme subtrees set \(quoted(name)) --policy "
-                + "\(quoted(policy.rules.json.text))`"
+                + "the subtree rule with it, run `mneme subtrees set \(name.quotedShellWord) --policy "
+                + "\(policy.rules.json.text.quotedShellWord)`"
             // Clearing the standard needs the consent of both policies.
             guard let keeper = try ApplyContext(evaluatingOn: database).policySetter(of: name) ?? policy.owner,
                 keeper != StandardRow.owner

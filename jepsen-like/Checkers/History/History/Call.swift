@@ -37,7 +37,9 @@ public struct Call: Hashable, Sendable {
     /// Whether the node responded with a 4xx status.
     public var isClientError: Bool { status.map((400..<500).contains) ?? false }
     /// Whether the data or a policy ruled the operation out. Workloads send such operations on purpose.
-    public var isExpectedRefusal: Bool { outcome == .fail && (error == "mismatch" || [400, 403, 404, 410].contains(status)) }
+    public var isExpectedRefusal: Bool {
+        outcome == .fail && (error == "mismatch" || [400, 403, 404, 410].contains(status))
+    }
 
     public init(
         process: Int, function: String, key: String? = nil, input: JSONValue = .null, output: JSONValue = .null,

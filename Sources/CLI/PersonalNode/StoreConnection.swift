@@ -1,0 +1,177 @@
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import Posix
+
+/// The store of a command, and what the command may send to it.
+///
+/// **A key travels with the endpoints that it belongs to, in this one value.** Clients get it, and child processes get its
+/// `environment`.
+public struct StoreConnection: Equatable, Sendable {
+    /// The options of a command line.
+    public struct Flags: Sendable {
+        public var endpoints: String?
+        public var connection: String?
+        public var certificates: String?
+        public var apiKey: String?
+        public var lease: String?
+
+        public init(
+            endpoints: String? = nil, connection: String? = nil, certificates: String? = nil, apiKey: String? = nil,
+            lease: String? = nil
+        ) {
+            self.endpoints = endpoints
+            self.connection = connection
+            self.certificates = certificates
+            self.apiKey = apiKey
+            self.lease = lease
+        }
+    }
+
+    /// A saved connection or `personal`. It is nil if endpoints were given, or there is no default.
+    public private(set) var name: String?
+    /// The default connection, if the command named no store.
+    public private(set) var followedDefault: String?
+    /// Comma-separated nodes, or nil for the store on this machine.
+    public private(set) var endpoints: String?
+    public private(set) var certificates: String?
+    public private(set) var apiKey: String?
+    public private(set) var apiKeyFile: String?
+    public private(set) var lease: String?
+    private var savedCertificates: String?
+
+    public static let personal = StoreConnection(name: SavedConnections.personal)
+
+    public init() {}
+    private init(name: String) { self.name = name }
+
+    /// Chooses the first of `--endpoints`, `--connection`, `MNEME_ENDPOINTS`, `MNEME_CONNECTION` and the default.
+    /// - Parameter readSaved: It is called only if a saved connection may apply.
+    public init(
+        _ flags: Flags, environment: [String: String], readSaved: () throws(ToolError) -> SavedConnections
+    ) throws(ToolError) {
+        let value = { (variable: String) in environment[variable].flatMap { $0.isEmpty ? nil : $0 } }
+        endpoints = flags.endpoints ?? value(SavedConnection.endpointsVariable)
+        certificates = value(ClientTrust.variable)
+        apiKey = environment[ClientOptions.keyVariable]
+        apiKeyFile = value(ClientOptions.keyFileVariable)
+        let inheritedName = value(SavedConnections.variable)
+        if flags.connection != nil || endpoints == nil {
+            try choose(flags.connection ?? inheritedName, among: try readSaved(), environment)
+        } else if let inheritedName {
+            // A parent cannot have taken a key from a file that is unreadable.
+            if let saved = try? readSaved().byName[inheritedName] { dropCredentials(of: saved) }
+        }
+        if apiKey?.allSatisfy(\.isWhitespace) == false || flags.apiKey != nil { apiKeyFile = nil }
+        apiKey = flags.apiKey ?? (apiKeyFile == nil ? apiKey : nil)
+        certificates = flags.certificates ?? certificates
+        lease = flags.lease ?? value(ClientOptions.leaseVariable)
+    }
+
+    /// Uses this process's variables and the user's saved connections.
+    public init(_ flags: Flags, environment: [String: String] = ProcessInfo.processInfo.environment) throws(ToolError) {
+        try self.init(flags, environment: environment) { () throws(ToolError) in try SavedConnections(environment) }
+    }
+
+    private mutating func choose(
+        _ named: String?, among connections: SavedConnections, _ environment: [String: String]
+    ) throws(ToolError) {
+        if named == nil || named == SavedConnections.followsDefault {
+            followedDefault = connections.defaultName ?? SavedConnections.personal
+        }
+        guard let wanted = connections.resolving(named) else { return }
+        let saved = try connections.connection(named: wanted)
+        // The key and the certificates in the environment belong to the endpoints in it.
+        let keepsOwn = endpoints == nil
+        let keyFile = keepsOwn ? apiKeyFile : nil
+        // Entries of earlier releases mask the shell's endpoints and key, but not its key file.
+        if keyFile != nil, environment[SavedConnection.endpointsVariable] == "", apiKey == "",
+            environment[SavedConnections.variable] == wanted
+        {
+            throw ToolError(
+                "cannot tell whether \(ClientOptions.keyFileVariable) comes from the agent's entry or from the "
+                    + "shell; run `mneme mcp install` again, or unset the empty \(ClientOptions.keyVariable)")
+        }
+        name = wanted
+        endpoints = saved?.endpoints
+        savedCertificates = saved?.certificates
+        certificates = (keepsOwn ? certificates : nil) ?? saved?.certificates
+        apiKey = (keepsOwn && apiKey != "" ? apiKey : nil) ?? (keyFile == nil ? saved?.apiKey : nil)
+        apiKeyFile = keyFile
+    }
+
+    /// Drops what a parent process passed on from a saved connection, unless the endpoints are among that connection's.
+    private mutating func dropCredentials(of saved: SavedConnection) {
+        let given = Endpoint.addresses(in: endpoints ?? "")
+        guard !given.isSubset(of: Endpoint.addresses(in: saved.endpoints)) else { return }
+        if apiKey != nil, apiKey == saved.apiKey { apiKey = nil }
+        if certificates == saved.certificates { certificates = nil }
+    }
+
+    /// Returns the same store with another key.
+    public func using(apiKey: String) -> StoreConnection {
+        var other = self
+        other.apiKey = apiKey
+        other.apiKeyFile = nil
+        return other
+    }
+
+    // MARK: Clients
+
+    public var trust: ClientTrust? { certificates.map(ClientTrust.directory) }
+
+    /// Returns the named nodes, or else the default address.
+    public func nodes() throws(EndpointError) -> [Endpoint] {
+        try Endpoint.list(parsing: endpoints ?? Endpoint.default.description, trust: trust)
+    }
+
+    public func options(agentID: String? = nil, timeoutMilliseconds: Int64 = 20_000) -> ClientOptions {
+        // Each request reads the file again, and reports it if that fails.
+        let key = apiKey ?? apiKeyFile.flatMap { try? APIKeyFile.key(at: $0) }
+        var options = ClientOptions(
+            agentID: agentID, apiKey: key, attemptTimeoutMilliseconds: min(10_000, timeoutMilliseconds),
+            callTimeoutMilliseconds: timeoutMilliseconds)
+        options.apiKeyFile = apiKeyFile
+        options.ifLease = lease
+        return options
+    }
+
+    // MARK: Other processes
+
+    /// The variables that make a child use this connection. Nil removes a variable.
+    public var environment: [String: String?] {
+        var variables: [String: String?] = [
+            SavedConnection.endpointsVariable: endpoints, ClientTrust.variable: absoluteCertificates,
+            ClientOptions.keyVariable: apiKey, ClientOptions.keyFileVariable: apiKeyFile,
+            ClientOptions.leaseVariable: lease,
+        ]
+        if let name { variables[SavedConnections.variable] = name }
+        return variables
+    }
+
+    /// The options that select this store in any directory, without a key.
+    public var arguments: [String] {
+        let store = name.map { ["--connection", $0] } ?? endpoints.map { ["--endpoints", $0] } ?? []
+        return store
+            + (absoluteCertificates.flatMap { certificates == savedCertificates ? nil : ["--certs", $0] } ?? [])
+    }
+
+    /// Returns a command of `mneme` for this store that is safe to paste. It never has a secret.
+    public func command(_ words: [String]) -> String {
+        let end = words.firstIndex(of: "--") ?? words.endIndex
+        return (["mneme"] + words[..<end] + arguments + words[end...]).shellCommand
+    }
+
+    private var absoluteCertificates: String? { certificates.map { URL(fileURLWithPath: $0).path } }
+}
+
+extension Endpoint {
+    /// Returns the addresses in a comma-separated list, without the differences of spelling.
+    public static func addresses(in text: String) -> Set<String> {
+        // An invalid list is reported where it is used.
+        guard let list = try? list(parsing: text, trust: nil) else { return [text] }
+        let names = list.map { $0.socketPath == nil ? $0.authority + $0.pathPrefix : $0.description }
+        return Set(names.map { $0.replacing("localhost:", with: "127.0.0.1:") })
+    }
+}

@@ -1,0 +1,113 @@
+"""A key goes only to its own store, a printed command is safe to paste, and one cause has one message.
+
+MNEME names the executable.
+
+usage: connections.py [CASE…]
+"""
+
+import http.server
+import json
+import re
+import subprocess
+import sys
+import threading
+from collections.abc import Callable
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from processes import ROOT, Node, Sandbox  # noqa: E402
+
+
+class OtherServer(http.server.BaseHTTPRequestHandler):
+    """Answers 404, and keeps the keys that it was sent."""
+
+    keys: list[str | None] = []
+
+    def do_GET(self) -> None:
+        self.keys.append(self.headers["X-API-Key"])
+        self.send_error(404)
+
+    do_POST = do_GET
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def start_other_server() -> str:
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), OtherServer)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return f"127.0.0.1:{server.server_port}"
+
+
+def start_node(sandbox: Sandbox) -> Node:
+    node = Node(sandbox)
+    sandbox.run("records", "put", "start", "k", "1", f"--endpoints={node.endpoint}", attempts=20)
+    return node
+
+
+def a_child_keeps_the_saved_key_from_other_servers(sandbox: Sandbox) -> None:
+    node, other = start_node(sandbox), start_other_server()
+    key = sandbox.run("keys", "create", "--agent=admin", "--may=admin", f"--endpoints={node.endpoint}")
+    sandbox.run("connection", "add", "work", f"--endpoints={node.endpoint}", f"--api-key={key}", "--use")
+    for words in ([], [f"--endpoints={node.endpoint}"]):
+        sandbox.run("lease", "run", "x", "--", sandbox.mneme, "list", *words)
+    for command in (["list"], ["cluster", "status"], ["load", "--op=get-memory"]):
+        OtherServer.keys.clear()
+        sandbox.attempt("lease", "run", "x", "--", sandbox.mneme, *command, f"--endpoints={other}")
+        assert set(OtherServer.keys) == {None}, command
+
+
+def printed_commands_erase_what_they_name(sandbox: Sandbox) -> None:
+    """The clients' tests expect the same leftovers for these cases."""
+    default, node = start_node(sandbox), start_node(sandbox)
+    sandbox.run("connection", "add", "first", f"--endpoints={default.endpoint}", "--use")
+    (sandbox.home / "mneme").symlink_to(sandbox.mneme)
+    shell = sandbox.environment | {"PATH": f"{sandbox.home}:/usr/bin:/bin"}
+
+    def spaces(store: Node) -> list[list[str]]:
+        return sorted(row["space"] for row in store.call("POST", "/api/v2/spaces", {"prefix": []})["spaces"])
+
+    for case in json.loads((ROOT / "Tests/Integration/CommandLine/erasures.json").read_text()):
+        for store in (default, node):
+            for namespace in case["namespaces"]:
+                store.store("title", namespace=namespace)
+            for space in case["spaces"]:
+                store.call("POST", "/api/v2/write", {"steps": [{"op": "put", "space": space, "key": "k", "value": 1}]})
+        untouched, before = spaces(default), spaces(node)
+        done = sandbox.attempt("erase", f"--namespace={case['erase']}", "--yes", f"--endpoints={node.endpoint}")
+        assert [space for space in before if space not in spaces(node)] == sorted(case["erased_spaces"]), case
+        commands = re.findall(r"run: (.*)", done.stderr)
+        assert len(commands) == len(case["similar_namespaces"] + case["similar_spaces"]), done.stderr
+        before = spaces(node)
+        for command in commands:
+            subprocess.run(["sh", "-c", command + " --yes"], env=shell, cwd=sandbox.home, capture_output=True, check=True)
+        assert not (sandbox.home / "ran").exists()
+        assert [space for space in before if space not in spaces(node)] == sorted(case["similar_spaces"]), commands
+        assert spaces(default) == untouched, commands
+        for namespace in case["similar_namespaces"]:
+            assert sandbox.run("list", "--json", f"--namespace={namespace}", f"--endpoints={node.endpoint}").count("title") == 0
+
+
+def one_cause_has_one_message(sandbox: Sandbox) -> None:
+    node = start_node(sandbox)
+    sandbox.run("keys", "create", "--agent=admin", "--may=admin", f"--endpoints={node.endpoint}")
+    subprocess.run(["git", "init", "--quiet", "shop"], env=sandbox.environment, cwd=sandbox.home, check=True)
+    for endpoint, cause in ((node.endpoint, "give the key with MNEME_API_KEY"), (start_other_server(), "not Mneme")):
+        messages = {
+            subprocess.run(
+                [sandbox.mneme, *words, f"--endpoints={endpoint}"], env=sandbox.environment, cwd=sandbox.home / "shop",
+                capture_output=True, text=True).stderr
+            for words in (["get", "abcdef12"], ["forget", "abcdef12"], ["remember", "hi"])
+        }
+        assert len(messages) == 1 and cause in min(messages), messages
+
+
+CASES: list[Callable[[Sandbox], None]] = [
+    a_child_keeps_the_saved_key_from_other_servers, printed_commands_erase_what_they_name, one_cause_has_one_message,
+]
+
+if __name__ == "__main__":
+    for name in sys.argv[1:] or [case.__name__ for case in CASES]:
+        with Sandbox() as home:
+            {case.__name__: case for case in CASES}[name](home)
+        print("ok", name, flush=True)
