@@ -21,3 +21,18 @@ struct DialAddresses: Hashable {
         return distinct.firstIndex(of: failed).map { distinct[($0 + 1) % distinct.count] } ?? first
     }
 }
+
+/// What is known about a peer that has moved together with this node.
+public enum MovedAddress: Hashable, Sendable {
+    /// Its new address, which replaces the one in the configuration.
+    case at(PeerAddress)
+    /// Only its former addresses, which must not be dialled.
+    case left([PeerAddress])
+
+    func replacing(_ configured: PeerAddress) -> PeerAddress? {
+        switch self {
+        case .at(let address): address
+        case .left(let former): former.contains(configured) ? nil : configured
+        }
+    }
+}

@@ -39,14 +39,14 @@ public final class TCPTransport: Transport {
     ///   - initialMembers: the members with which this node was first started, or none if it joined.
     ///   - peers: the addresses of the other nodes. An entry for this node is ignored.
     ///   - named: the addresses from the command line, which are tried before those of the configuration.
-    ///   - moved: the addresses that replace those of the configuration, or nil for a peer that has none.
+    ///   - moved: the peers whose address in the configuration may be a former one.
     ///   - runs: the histories of process starts that detect older copies of data directories, or nil for no check.
     ///   - security: the TLS settings, or nil for plaintext.
     ///   - eventLoop: the event loop of the Raft core. All channels use it, and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
         committed: Configuration = .none, joinedIdentity: UInt64 = 0, initialMembers: [NodeID] = [],
-        peers: [NodeID: PeerAddress], named: [NodeID: PeerAddress] = [:], moved: [NodeID: PeerAddress?] = [:],
+        peers: [NodeID: PeerAddress], named: [NodeID: PeerAddress] = [:], moved: [NodeID: MovedAddress] = [:],
         runs: PeerRuns? = nil,
         security: PeerSecurity? = nil, eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
     ) {

@@ -117,7 +117,7 @@ extension TransportCore {
 
     private func addresses(of node: NodeID) -> DialAddresses? {
         guard let configured = peers[node] else { return learned[node].map { DialAddresses(configured: $0) } }
-        let known = moved[node, default: configured]
+        let known = moved[node, default: .left([])].replacing(configured)
         guard let usable = known ?? advertisedByPeers[node] else { return nil }
         return DialAddresses(named: named[node], configured: usable, advertised: advertisedByPeers[node])
     }

@@ -35,8 +35,8 @@ final class TransportCore {
     var peers: [NodeID: PeerAddress]
     /// The addresses that the command line gives for members. They never change who is a member.
     let named: [NodeID: PeerAddress]
-    /// The addresses that replace those of the configuration, or nil for a peer that has none.
-    let moved: [NodeID: PeerAddress?]
+    /// The peers whose address in the configuration may be a former one.
+    let moved: [NodeID: MovedAddress]
     /// The addresses of nodes that connected but are not in `peers`. They are needed to respond to a leader that this
     /// node's configuration does not include yet. Bounded by `learnedPeersMax`.
     var learned: [NodeID: PeerAddress] = [:]
@@ -64,7 +64,7 @@ final class TransportCore {
 
     init(
         admission: PeerAdmission, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
-        named: [NodeID: PeerAddress], moved: [NodeID: PeerAddress?], runs: PeerRuns?, security: PeerSecurity?,
+        named: [NodeID: PeerAddress], moved: [NodeID: MovedAddress], runs: PeerRuns?, security: PeerSecurity?,
         eventLoop: any EventLoop,
         options: TCPOptions, logger: Logger
     ) {

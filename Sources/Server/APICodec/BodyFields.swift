@@ -73,6 +73,9 @@ public struct BodyFields {
         guard case .object(let object) = value else {
             throw .shape((location.isEmpty ? "" : "\(location): ") + BodyFields.mismatch(value, expected: "an object"))
         }
+        if object.members.contains(where: { Validation.hasTooManyMarks($0.key) }) {
+            throw .shape("the name of a field " + Validation.marksProblem)
+        }
         self.object = object
         self.location = location
     }

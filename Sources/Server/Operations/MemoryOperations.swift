@@ -272,7 +272,7 @@ public final class MemoryOperations: Sendable {
 
     /// Waits briefly for a new cluster to raise its feature level for the first time. The cluster accepts writes a few
     /// heartbeats before that, and those writes would otherwise lose their options.
-    private func waitForFirstLevel(_ caller: Caller) async {
+    func waitForFirstLevel(_ caller: Caller) async {
         guard !service.hasBaseline() else { return }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000) / 2)
         while !service.hasBaseline(), ContinuousClock.now < deadline {

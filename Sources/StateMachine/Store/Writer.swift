@@ -56,12 +56,15 @@ final class Writer {
         }
     }
 
-    /// Counts the WAL that earlier runs have left, and empties one that has reached its budget. **The budget holds across
+    /// A larger WAL would outweigh the database of a personal node.
+    private static let inheritedBytesMax: Int64 = 2 << 20
+
+    /// Counts the WAL that earlier runs have left, and empties one that is not small. **The budget holds across
     /// restarts:** SQLite reuses a WAL only after a checkpoint in the same run, so short runs would only ever append.
     func takeOverWriteAheadFile() throws(StoreError) {
         let path = database.path + "-wal"
         bytesWritten = try files.exists(path) ? Int64(files.size(path)) : 0
-        guard bytesWritten >= checkpointBytes else { return }
+        guard bytesWritten >= min(checkpointBytes, Self.inheritedBytesMax) else { return }
         try checkpoint()
         try truncateWriteAheadFile()
         checkpointedWALBytes = nil

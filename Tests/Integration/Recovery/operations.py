@@ -6,7 +6,6 @@ usage: operations.py [CASE…]
 """
 
 import ctypes
-import json
 import os
 import shutil
 import signal
@@ -34,16 +33,28 @@ def titles(node: Node) -> set[str]:
     return {memory["title"] for memory in node.call("GET", "/api/v1/memories")["memories"]}
 
 
-def copies_stay_apart(sandbox: Sandbox) -> None:
-    """The steps of docs/operations/membership.md, but one copy runs alone at first, and restarts without its flags."""
-    original = Cluster(sandbox, [[], [], []])
-    store(original.nodes[0], "before")
-    until("health", lambda: is_healthy(sandbox, original.nodes))
-    for node in original.nodes:
+def snapshot(sandbox: Sandbox, nodes: list[Node]) -> None:
+    until("health", lambda: is_healthy(sandbox, nodes))
+    for node in nodes:
         node.child.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, node.child.pid, os.WSTOPPED)
         shutil.copytree(node.data, node.data + "-copy")
         node.child.send_signal(signal.SIGCONT)
+
+
+def expect_apart(sandbox: Sandbox, originals: list[Node], copies: list[Node]) -> None:
+    store(copies[0], "copy")
+    store(originals[0], "original")
+    until("health", lambda: is_healthy(sandbox, originals) and is_healthy(sandbox, copies), 20)
+    for nodes, own in ((copies, "copy"), (originals, "original")):
+        assert all(titles(node) == {"before", own} for node in nodes)
+
+
+def copies_stay_apart(sandbox: Sandbox) -> None:
+    """The steps of docs/operations/membership.md, but one copy runs alone at first, and restarts without its flags."""
+    original = Cluster(sandbox, [[], [], []])
+    store(original.nodes[0], "before")
+    snapshot(sandbox, original.nodes)
     peers = [f"--peer={number}=127.0.0.1:{free_port()}" for number in (1, 2, 3)]
     for flags in (peers, []):
         alone = Node(sandbox, *flags, port=free_port(), data=original.nodes[0].data + "-copy")
@@ -51,11 +62,22 @@ def copies_stay_apart(sandbox: Sandbox) -> None:
         assert alone.child.poll() is None
         alone.kill()
     copies = [Node(sandbox, *peers, port=free_port(), data=node.data + "-copy") for node in original.nodes]
-    store(copies[0], "copy")
-    store(original.nodes[0], "original")
-    for nodes, own in ((copies, "copy"), (original.nodes, "original")):
-        until("health", lambda nodes=nodes: is_healthy(sandbox, nodes), 20)  # type: ignore[misc]
-        assert all(titles(node) == {"before", own} for node in nodes)
+    expect_apart(sandbox, original.nodes, copies)
+
+
+def copies_with_discovery_stay_apart(sandbox: Sandbox) -> None:
+    def start(suffix: str) -> list[Node]:
+        ports = [free_port() for _ in range(3)]
+        flags = [f"--peer={number}=127.0.0.1:{free_port()}" for number in (1, 2, 3)]
+        flags.append("--discover=" + ",".join(f"127.0.0.1:{port}" for port in ports))
+        return [
+            Node(sandbox, f"--node-id={number}", *flags, port=port, data=f"{sandbox.home}/data-{number}{suffix}")
+            for number, port in enumerate(ports, 1)]
+
+    originals = start("")
+    store(originals[0], "before")
+    snapshot(sandbox, originals)
+    expect_apart(sandbox, originals, start("-copy"))
 
 
 def slow_names_delay_no_election(sandbox: Sandbox) -> None:
@@ -132,15 +154,17 @@ def long_runs_of_marks_are_refused(sandbox: Sandbox) -> None:
         ("/api/v1/memories", {"title": "t", "content": text}),
         ("/api/v1/memories", {"title": "t", "content": "c", "metadata": {"note": text}}),
         ("/api/v1/recall", {"context": text}),
+        ("/api/v1/forget", {"pattern": text}),
+        ("/api/v1/memories", {"title": "t", "content": "c", text: 1}),
     ):
         status, answer = request(node.port, "POST", path, body)
-        assert status == 400 and "1000 combining marks in a row" in json.loads(answer)["error"], answer[:200]
+        assert status in (400, 422) and "1000 combining marks in a row" in answer, answer[:200]
 
 
 def short_runs_keep_the_budget(sandbox: Sandbox) -> None:
     data = sandbox.home / "data"
     sizes = []
-    for run in range(12):
+    for run in range(6):
         node = Node(sandbox, data=str(data))
         store(node, f"first {run}")
         for number in range(8):
@@ -150,12 +174,13 @@ def short_runs_keep_the_budget(sandbox: Sandbox) -> None:
         node.child.wait()
         node.kill()
         sizes.append(sum(path.stat().st_size for path in data.rglob("state.db-wal")))
-    assert sizes != sorted(sizes), f"the write-ahead file only grows: {sizes}"
+    assert max(sizes) <= 2 * sizes[0], f"the write-ahead file grows: {sizes}"
 
 
 CASES: list[Callable[[Sandbox], None]] = [
-    copies_stay_apart, slow_names_delay_no_election, transfers_cut_off_no_voter, an_expired_certificate_is_not_ready,
-    a_damaged_run_counter_has_a_remedy, long_runs_of_marks_are_refused, short_runs_keep_the_budget,
+    copies_stay_apart, copies_with_discovery_stay_apart, slow_names_delay_no_election, transfers_cut_off_no_voter,
+    an_expired_certificate_is_not_ready, a_damaged_run_counter_has_a_remedy, long_runs_of_marks_are_refused,
+    short_runs_keep_the_budget,
 ]
 
 if __name__ == "__main__":

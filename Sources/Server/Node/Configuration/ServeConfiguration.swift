@@ -27,6 +27,8 @@ public struct ServeConfiguration: Sendable {
     /// The addresses that `--peer` gives the other nodes. A node that joined later takes them only together with an
     /// address for itself, since it may also restart with the list of the initial members.
     var namedPeers: [NodeID: PeerAddress] = [:]
+    /// The same, or with `--discover` the addresses of its list.
+    var listedPeers: [NodeID: PeerAddress] = [:]
     /// What gives the node its id at a first start, such as `--node-id`.
     private let nodeIDSource: String
     /// The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
@@ -102,6 +104,7 @@ public struct ServeConfiguration: Sendable {
         for member in listed where member.id != record.nodeID && (listedOwn != nil || flags.advertise != nil) {
             namedPeers[NodeID(member.id)] = member.address
         }
+        listedPeers = namedPeers.isEmpty ? flags.discoveredPeers : namedPeers
         let own = record.ownAddress
         if let own {
             listen = PeerAddress(host: Self.listenHost(flags, dialled: own), port: flags.raftPort ?? own.port)

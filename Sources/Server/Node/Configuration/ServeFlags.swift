@@ -21,6 +21,8 @@ public struct ServeFlags: Sendable {
     /// `ID=HOST:PORT` of every initial member, including this node. Empty for a single-node cluster, or if the data
     /// directory already records the members.
     public var peers: [String]
+    /// The other nodes in the `--peer` list of a node with `--discover`. Their numbers need not be their ids.
+    var discoveredPeers: [NodeID: PeerAddress] = [:]
     public var raftPort: Int?
     /// The host that the Raft listener binds to, if it differs from the one that other nodes dial.
     public var raftHost: String?
@@ -148,6 +150,7 @@ public struct ServeFlags: Sendable {
             throw Problem("--discover needs a --peer for each node, this one included, and takes no --advertise")
         }
         var flags = self
+        for member in try members() ?? [] where member.address != address { flags.discoveredPeers[NodeID(member.id)] = member.address }
         (flags.nodeID, flags.peers, flags.advertise) = (nil, [], "\(address)")
         return flags
     }

@@ -144,7 +144,7 @@ struct DataDirectory {
         let stored = try MovedPeers(disk: logDisk)
         var moved = stored
         moved.update(
-            named: configuration.namedPeers, ownAddress: configuration.bootstrap.ownAddress, recorded: recorded,
+            listed: configuration.listedPeers, ownAddress: configuration.bootstrap.ownAddress, recorded: recorded,
             replicated: replicated)
         if moved != stored { try Self.write(moved.encoded, to: MovedPeers.fileName, disk: logDisk) }
         movedPeers = moved

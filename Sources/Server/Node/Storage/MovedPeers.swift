@@ -1,4 +1,5 @@
 import Raft
+import RaftTCP
 import TextFormats
 
 /// The peers whose address in the cluster's configuration this node must not dial.
@@ -9,62 +10,77 @@ import TextFormats
 struct MovedPeers: Hashable {
     static let fileName = "moved"
 
-    /// The value is nil for a member that `--peer` did not list.
-    private(set) var addresses: [NodeID: PeerAddress?] = [:]
+    private(set) var addresses: [NodeID: MovedAddress] = [:]
 
     init() {}
 
-    /// Reads the file, which has a line such as `2=10.0.0.2:9177` or `4=` for each peer.
+    /// Reads the file, which has a line such as `2 at 10.0.0.2:9177` or `4 left 10.0.0.4:9177` for each peer.
     init(disk: PosixDisk) throws {
         guard try disk.exists(Self.fileName) else { return }
         let file = try disk.open(Self.fileName, mode: .readOnly)
         defer { file.close() }
         for line in String(decoding: try file.read(atBytes: 0, count: 65_536), as: UTF8.self).split(separator: "\n") {
-            let parts = line.split(separator: "=", omittingEmptySubsequences: false)
-            // An invalid address is reported below, with the file's name.
-            let address = parts.last.flatMap { try? PeerAddress(parsing: String($0)) }
-            guard parts.count == 2, let id = UInt64(parts[0]), address != nil || parts[1].isEmpty else {
+            let words = line.split(separator: " ")
+            let listed = words.dropFirst(2).compactMap { Self.address(String($0)) }
+            guard let first = listed.first, listed.count == words.count - 2, let id = UInt64(words[0]),
+                ["at", "left"].contains(words[1])
+            else {
                 throw DataDirectory.Problem(
-                    description: "\(disk.path)/\(Self.fileName) is damaged. Write each peer on a line, as ID=HOST:PORT")
+                    description: "\(disk.path)/\(Self.fileName) is damaged. Write each peer on a line, as: ID at HOST:PORT")
             }
-            addresses[NodeID(id)] = .some(address)
+            addresses[NodeID(id)] = words[1] == "at" ? .at(first) : .left(listed)
         }
     }
 
     var encoded: [UInt8] {
-        let lines = addresses.sorted { $0.key < $1.key }.map { "\($0.key.rawValue)=\($0.value?.description ?? "")\n" }
-        return Array(lines.joined().utf8)
+        addresses.sorted { $0.key < $1.key }.flatMap { node, moved in
+            switch moved {
+            case .at(let address): "\(node.rawValue) at \(address)\n".utf8
+            case .left(let former): "\(node.rawValue) left \(former.map(\.description).joined(separator: " "))\n".utf8
+            }
+        }
     }
 
-    /// Tells the operator of the members that this node does not dial at all.
+    /// Tells the operator of the members that this node does not dial.
     var warnings: [String] {
-        addresses.filter { $0.value == nil }.keys.sorted().map(\.rawValue).map {
-            "this node has moved with its peers, and has no address for node \($0): add --peer \($0)=HOST:PORT, or in a "
-                + "copy of the cluster run `mneme cluster remove \($0)`"
+        addresses.sorted { $0.key < $1.key }.compactMap { node, moved in
+            guard case .left = moved else { return nil }
+            return "this node has moved with its peers, and dials node \(node.rawValue) only once it learns a new address. "
+                + "If that node has not moved, add --peer \(node.rawValue)=HOST:PORT"
         }
     }
 
     /// Takes in the addresses of one start.
     /// - Parameters:
-    ///   - named: The addresses that `--peer` gives the other nodes.
+    ///   - listed: The addresses that `--peer` gives the other nodes. With `--discover`, a replaced node has another id.
     ///   - ownAddress: This node's address in this start.
     ///   - recorded: The bootstrap record of the last start.
     ///   - replicated: The configuration in the state machine, or nil if none has been applied yet.
     mutating func update(
-        named: [NodeID: PeerAddress], ownAddress: PeerAddress?, recorded: BootstrapRecord, replicated: Configuration?
+        listed: [NodeID: PeerAddress], ownAddress: PeerAddress?, recorded: BootstrapRecord, replicated: Configuration?
     ) {
-        func isConfigured(_ address: PeerAddress?, for node: NodeID) -> Bool {
-            address != nil && replicated?.member(node)?.address == address?.description
-        }
         let own = NodeID(recorded.nodeID)
-        let isOwnConfigured = replicated?.isMember(own) != true || isConfigured(ownAddress, for: own)
-        // A flag that has never changed may be outdated, as for a peer that has moved by itself.
-        let hasNewPeer = named.contains { $0.value != recorded.seeds[$0.key] && !isConfigured($0.value, for: $0.key) }
-        if hasNewPeer, ownAddress != recorded.ownAddress || !isOwnConfigured {
-            let peers = (replicated?.memberIDs ?? []) + recorded.seeds.keys + named.keys
-            for node in peers where node != own && addresses[node] == nil { addresses[node] = .some(nil) }
+        var configured = recorded.seeds
+        if let replicated {
+            configured = [:]
+            for member in replicated.members { configured[member.id] = Self.address(member.address) }
         }
-        for (node, address) in named where addresses[node] != nil { addresses[node] = address }
-        addresses = addresses.filter { !isConfigured($0.value, for: $0.key) && replicated?.wasRemoved($0.key) != true }
+        let hasMoved = ownAddress != recorded.ownAddress || (configured[own] ?? ownAddress) != ownAddress
+        // A flag that has never changed may be outdated, as for a peer that has moved by itself.
+        let hasNewPeer = listed.contains { $0.value != recorded.seeds[$0.key] && !configured.values.contains($0.value) }
+        for (node, address) in configured where hasMoved && hasNewPeer && node != own && addresses[node] == nil {
+            addresses[node] = .left([address] + [recorded.seeds[node]].compactMap { $0 == address ? nil : $0 })
+        }
+        for (node, address) in listed where addresses[node] != nil { addresses[node] = .at(address) }
+        addresses = addresses.filter { node, moved in
+            guard let address = configured[node] else { return replicated == nil }
+            if case .left(let former) = moved { return former.contains(address) && !listed.values.contains(address) }
+            return moved != .at(address) && !listed.values.contains(address)
+        }
+    }
+
+    private static func address(_ text: String) -> PeerAddress? {
+        // A member may have no address, and the reader of the file reports an invalid one.
+        try? PeerAddress(parsing: text)
     }
 }
