@@ -361,7 +361,7 @@ let tests: [Target] = [
         dependencies: [
             "Client", "ClusterTools", "CSQLite", "Drills", "Harness", "Import", "JSON", "LegacyCLI", "LegacyPeer",
             "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "Randomness", "ShimState", "StoreAccess",
-            "TestCertificates",
+            "TestCertificates", "TestSupport",
         ], exclude: ["prelude.sh"]),
     .testTarget(
         name: "FederationTests",
@@ -381,7 +381,7 @@ let tests: [Target] = [
     .testTarget(
         name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON", "Randomness", "SimulationCheckers"]),
     .testTarget(name: "JSONTests", dependencies: ["JSON", "Randomness"]),
-    .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
+    .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer", "TestSupport"]),
     .testTarget(name: "LegacySyncTests", dependencies: ["LegacySync"]),
     .testTarget(
         name: "MCPRelayTests",

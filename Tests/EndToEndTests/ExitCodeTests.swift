@@ -5,6 +5,8 @@ import Harness
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Exit codes of real processes whose output is full, closed or unread, and of a node running as PID 1.
 @Suite(.serialized) struct ExitCodeTests {
     @Test(arguments: ["> full 2>&1", "> /dev/full 2>&1", "<&- >&- 2>&-"])
@@ -72,7 +74,7 @@ import Testing
             try #require(mkfifo(fixture.path + "/pem", 0o600) == 0)
             let node = try fixture.serve(0, "--tls-cert pem --tls-key pem", before: "exec unshare -Urpf --kill-child")
             var pipe: Int32 = -1
-            try await until("it reads its certificate") {
+            try await waitUntil("it reads its certificate") {
                 pipe = open(fixture.path + "/pem", O_WRONLY | O_NONBLOCK)
                 return pipe >= 0
             }

@@ -1,13 +1,15 @@
 import Foundation
 import Testing
 
+import func TestSupport.waitUntil
+
 /// What the commands that find memories send to a node, and what they print.
 @Suite struct FindingEndToEndTests {
     @Test func `commands reach a subtree, draw the score, and send their UTC offset`() async throws {
         try await ProcessFixture.run { fixture in
             try fixture.serve(1, "--no-embeddings")
             let node = "--endpoints \(fixture.http(1))"
-            try await until("the node") { try await fixture.mneme("list \(node)").ended() == .code(0) }
+            try await waitUntil("the node") { try await fixture.mneme("list \(node)").ended() == .code(0) }
             try await fixture.expect(0, "store -T Lamp -c 'The lamp is lit' -n acme/web \(node)")
             for command in ["list", "search lamp", "recall lamp"] {
                 try await fixture.expect(0, "\(command) -n acme \(node)", says: "note: 1 memory is below")

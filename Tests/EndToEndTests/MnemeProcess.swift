@@ -3,6 +3,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// A running `mneme` whose output is appended to a file. The fixtures of these tests are built on it.
 struct MnemeProcess {
     /// The exit status, which is nil if the process did not exit in time, and all output.
@@ -58,7 +60,7 @@ struct MnemeProcess {
     /// Waits until a node listens, and kills it if it does not.
     func untilReady() async throws {
         do {
-            try await until("the node listens") {
+            try await waitUntil("the node listens") {
                 try #require(child.exit == nil, "\(text)")
                 return text.contains(" ready: ")
             }
@@ -66,17 +68,5 @@ struct MnemeProcess {
             await kill()
             throw error
         }
-    }
-}
-
-/// Polls until a condition holds, because other processes can only be observed through their API and their files.
-func until(
-    _ what: String, seconds: Int = 30, sourceLocation: SourceLocation = #_sourceLocation,
-    _ holds: () async throws -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try await !holds() {
-        try #require(ContinuousClock.now < deadline, "not within \(seconds) s: \(what)", sourceLocation: sourceLocation)
-        try await Task.sleep(for: .milliseconds(50))
     }
 }

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Recall by meaning with the real default models, which are installed while the node runs.
 @Suite struct ModelEndToEndTests {
     private static let folders =
@@ -26,7 +28,7 @@ import Testing
         try await ProcessFixture.run { fixture in
             try fixture.serve(1, "--rerank off", before: "\(Self.folders) exec")
             let node = "--endpoints \(fixture.http(1))"
-            try await until("the node") { try await fixture.mneme("list \(node)").ended() == .code(0) }
+            try await waitUntil("the node") { try await fixture.mneme("list \(node)").ended() == .code(0) }
             try await fixture.expect(0, "store -T 'Deploy day' -c 'We deploy on Tuesdays' \(node)")
             let recall = "recall which weekday is the release \(node)"
             try await fixture.expect(0, recall, says: "no memories found", "`mneme model fetch`")
@@ -36,7 +38,7 @@ import Testing
             try FileManager.default.createDirectory(atPath: fixture.path + "/share", withIntermediateDirectories: true)
             try FileManager.default.createSymbolicLink(
                 atPath: fixture.path + "/share/mneme", withDestinationPath: Self.models)
-            try await until("recall by meaning") { try await fixture.expect(0, recall).contains("Tuesdays") }
+            try await waitUntil("recall by meaning") { try await fixture.expect(0, recall).contains("Tuesdays") }
         }
     }
 }

@@ -5,6 +5,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// A cluster of real `mneme` processes. They are stopped and their files removed even if the test fails.
 struct RealCluster {
     let cluster: LocalCluster
@@ -44,7 +46,7 @@ struct RealCluster {
     /// Waits until each of these nodes knows a leader, for at most 30 s each.
     func untilServing(_ places: [Int]) async throws {
         for index in places {
-            try await until("node \(index + 1) knows a leader") {
+            try await waitUntil("node \(index + 1) knows a leader") {
                 do {
                     return try await client.status(of: index).leaderID != nil
                 } catch {
@@ -56,7 +58,7 @@ struct RealCluster {
 
     func leader() async throws -> Int {
         var found: Int?
-        try await until("a leader is elected") {
+        try await waitUntil("a leader is elected") {
             for index in cluster.layout.members.indices {
                 let report: NodeReport
                 do { report = try await client.status(of: index) } catch { continue }

@@ -1,6 +1,8 @@
 import JSON
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import LegacyPeer
 
 /// Tests catch-up, the only repair mechanism of v0.6.3, including the changes that it misses.
@@ -84,7 +86,7 @@ import Testing
         }
         try await withPeers(2, often) { peers in
             try fill(peers[1], [row("a", "A")])
-            try await eventually("a pass fetches the row") { peers[0].memory("a") != nil }
+            try await waitUntil("a pass fetches the row") { peers[0].memory("a") != nil }
         }
     }
 }

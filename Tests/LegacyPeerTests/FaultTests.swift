@@ -2,6 +2,8 @@ import Foundation
 import JSON
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import LegacyPeer
 
 /// Tests the model's injected faults, data file, clock offset and control routes.
@@ -49,13 +51,13 @@ import Testing
         try await withFault(.hold(.milliseconds(400))) { peer in
             let start = ContinuousClock.now
             async let reply = peer.push(Self.push)
-            try await eventually("the push is applied") { !peer.memories.isEmpty }
+            try await waitUntil("the push is applied") { !peer.memories.isEmpty }
             #expect(ContinuousClock.now - start >= .milliseconds(400))
             #expect(try await reply.counters == ["applied": 1])
         }
         try await withFault(.slowAnswer(.seconds(60))) { peer in
             let pushing = Task { try await peer.push(Self.push) }
-            try await eventually("it is applied before the response") { peer.memories.count == 1 }
+            try await waitUntil("it is applied before the response") { peer.memories.count == 1 }
             await peer.stop()
             await #expect(throws: PeerCallError.self) { try await pushing.value }
         }

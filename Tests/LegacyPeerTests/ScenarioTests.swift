@@ -2,6 +2,8 @@ import Foundation
 import JSON
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import LegacyPeer
 
 /// Tests the scenarios in which v0.6.3 loses acknowledged writes or diverges, numbered as in the compatibility notes. A
@@ -9,7 +11,7 @@ import Testing
 @Suite struct ScenarioTests {
     /// Waits until every node has the title, including through pushes that outlive their request.
     private func waitForReplication(_ peers: [LegacyNode], _ title: String) async throws {
-        try await eventually("\(title) is everywhere") { peers.allSatisfy { $0.memory(title: title) != nil } }
+        try await waitUntil("\(title) is everywhere") { peers.allSatisfy { $0.memory(title: title) != nil } }
     }
 
     @Test func `S2: a write from a node with a slow clock is acknowledged but ignored by peers`() async throws {
@@ -52,7 +54,7 @@ import Testing
             for peer in peers { peer.inject(PeerFault(.gate)) }
             async let first = peers[0].remember("T", "from A")
             async let second = peers[1].remember("T", "from B")
-            try await eventually("both have stored the title") { peers.allSatisfy { !$0.receivedPushes.isEmpty } }
+            try await waitUntil("both have stored the title") { peers.allSatisfy { !$0.receivedPushes.isEmpty } }
             for peer in peers { peer.inject(nil) }
             let (a, b) = (try await first, try await second)
             #expect(a != b && peers[0].memories.map(\.id) == [a] && peers[1].memories.map(\.id) == [b])
@@ -71,12 +73,12 @@ import Testing
             for peer in peers { await peer.catchUp() }
             peers[2].inject(PeerFault(.error))
             #expect(try await peers[0].call("DELETE", "/api/v1/memories/\(id)").status == 200)
-            try await eventually("A gives up on C") { peers[0].tasks.isIdle }
+            try await waitUntil("A gives up on C") { peers[0].tasks.isIdle }
             peers[2].inject(nil)
             for peer in peers { await peer.catchUp() }
             #expect(peers.map { $0.memory(id) != nil } == [false, false, true])
             #expect(try await peers[2].call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
-            try await eventually("it is alive everywhere") { peers.allSatisfy { $0.memory(id) != nil } }
+            try await waitUntil("it is alive everywhere") { peers.allSatisfy { $0.memory(id) != nil } }
         }
     }
 
@@ -102,7 +104,7 @@ import Testing
             try await waitForReplication(peers, "Y")
             peers[2].inject(PeerFault(.error))
             let to = try await peers[0].remember("X")
-            try await eventually("A gives up on C") { peers[0].tasks.isIdle }
+            try await waitUntil("A gives up on C") { peers[0].tasks.isIdle }
             peers[2].inject(nil)
             peers[1].inject(PeerFault(.hang))
             let link: JSONValue = ["source_id": .string(from), "target_id": .string(to)]
@@ -119,7 +121,7 @@ import Testing
             peers[2].inject(PeerFault(.unauthorized))
             let rows = (1...520).map { index -> JSONValue in ["title": .string("row \(index)"), "content": "c"] }
             #expect(try await peers[0].call("POST", "/api/v1/memories/bulk", .array(rows)).json["created"] == 520)
-            try await eventually("A gives up on C") { peers[0].tasks.isIdle }
+            try await waitUntil("A gives up on C") { peers[0].tasks.isIdle }
             peers[2].inject(nil)
             for _ in 1...3 { await peers[2].catchUp() }
             #expect(peers.map { $0.memories.count } == [520, 520, 500])
@@ -164,7 +166,7 @@ import Testing
             let failed = try await peers[0].call("POST", "/api/v1/memories", ["title": "M", "content": "text"])
             #expect(failed.status == 503 && failed.json["reason"] == "unreachable")
             #expect(try await peers[0].call("GET", "/api/v1/memories").json["count"] == 1)
-            try await eventually("A gives up") { peers[0].tasks.isIdle }
+            try await waitUntil("A gives up") { peers[0].tasks.isIdle }
             peers[0].inject(nil)
             for peer in peers[1...] {
                 await peer.catchUp()

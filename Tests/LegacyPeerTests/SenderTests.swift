@@ -2,6 +2,8 @@ import JSON
 import Synchronization
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import LegacyPeer
 
 /// Tests the pushes that a node sends for client writes, and the responses that the client receives.
@@ -203,12 +205,12 @@ import Testing
         try await withPeers(3) { peers in
             peers[2].inject(PeerFault(.error, times: 1))
             try await peers[0].remember("T")
-            try await eventually("the second attempt arrives after the answer") { peers[2].memories.count == 1 }
+            try await waitUntil("the second attempt arrives after the answer") { peers[2].memories.count == 1 }
         }
         try await withPeers(3, delaySecondAttempt) { peers in
             peers[2].inject(PeerFault(.error, times: 1))
             try await peers[0].remember("U")
-            try await eventually("the first attempt arrives") { !peers[2].receivedPushes.isEmpty }
+            try await waitUntil("the first attempt arrives") { !peers[2].receivedPushes.isEmpty }
             await peers[0].stop()
             #expect(peers[2].receivedPushes.count == 1 && peers[2].memory(title: "U") == nil)
         }

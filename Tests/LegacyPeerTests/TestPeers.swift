@@ -37,19 +37,6 @@ func withPeers(
     try outcome.get()
 }
 
-/// Polls `condition` until it is true, and records a test failure if the deadline passes first.
-func eventually(
-    within limit: Duration = .seconds(10), _ words: Comment, sourceLocation: SourceLocation = #_sourceLocation,
-    _ condition: () throws -> Bool
-) async throws {
-    let deadline = ContinuousClock.now + limit
-    while ContinuousClock.now < deadline {
-        if try condition() { return }
-        try await Task.sleep(for: .milliseconds(2))
-    }
-    Issue.record(words, sourceLocation: sourceLocation)
-}
-
 extension LegacyNode {
     /// Creates a memory with `POST /memories`, expects success, and returns its id.
     @discardableResult

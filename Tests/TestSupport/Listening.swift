@@ -31,15 +31,6 @@ func withListener(
     }
 }
 
-/// Polls until the condition holds, and fails the test if it does not hold within 30 seconds.
-func waitUntil(_ what: String, _ holds: () async throws -> Bool) async throws {
-    let deadline = ContinuousClock.now + .seconds(30)
-    while try await !holds() {
-        try #require(ContinuousClock.now < deadline, "timed out waiting until: \(what)")
-        try await Task.sleep(for: .milliseconds(5))
-    }
-}
-
 struct PausedClient {
     private final class Inbox: ChannelInboundHandler, Sendable {
         typealias InboundIn = ByteBuffer

@@ -5,6 +5,8 @@ import JSON
 import TestCertificates
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Certificate operations on a cluster: creation, rollout, renewal, damaged files and joining.
 @Suite(.serialized, .timeLimit(.minutes(3))) struct ClusterTLSTests {
     @discardableResult
@@ -41,7 +43,7 @@ import Testing
             for (node, left) in zip(1...3, ["node 2, node 3, ", "node 3, ", ""]) {
                 try await restart(node, "--allow-plain all")
                 for any in 1...3 { try await fixture.store(through: any) }
-                try await until("'\(left)' named") {
+                try await waitUntil("'\(left)' named") {
                     try await run(status, fixture).contains("  \(left)127.0.0.1 (")
                 }
             }
@@ -72,7 +74,7 @@ import Testing
             try fixture.serve(2, join)
             _ = try await client(2, fixture).store(note)
             #expect(try await client(1, fixture).members().members.map(\.id) == [1, 7])
-            try await until("a warning of the expiry") {
+            try await waitUntil("a warning of the expiry") {
                 first.text.contains("node-1/tls.crt expires in 9 days")
             }
 
@@ -83,7 +85,7 @@ import Testing
             #expect(refused.contains("requires a client certificate") && !refused.contains("may or may not"))
             func metric(_ name: String, is value: Int) async throws {
                 let own = "--cert mneme-certs/client-admin/tls.crt --key mneme-certs/client-admin/tls.key"
-                try await until("\(name) is \(value)") {
+                try await waitUntil("\(name) is \(value)") {
                     let text = try await curl("\(own) \(bare)", fixture).output
                     return ["nodes", "clients"].allSatisfy {
                         text.contains("\(name){node=\"1\",use=\"\($0)\"} \(value)\n")
@@ -95,7 +97,7 @@ import Testing
             try await metric("expiry_days", is: 4_999)
             try FileManager.default.removeItem(atPath: fixture.path + "/mneme-certs/node-1/tls.key")
             try await metric("files_refused", is: 1)
-            try await until("a warning") {
+            try await waitUntil("a warning") {
                 first.text.contains("the previous TLS files: failed to read TLS key from")
             }
             _ = try await client(2, fixture).store(note)

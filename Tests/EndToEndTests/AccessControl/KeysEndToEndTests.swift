@@ -4,6 +4,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Fixture helpers for `KeysEndToEndTests`.
 extension ProcessFixture {
     /// Runs a shell script in which `mneme` connects to node 1.
@@ -59,12 +61,12 @@ extension ProcessFixture {
             nodes[0].child.send(SIGKILL)
             _ = await nodes[0].ended()
             let again = try fixture.serve(1, "--require-keys")
-            try await until("node 1 is back") { again.text.contains("ready") }
+            try await waitUntil("node 1 is back") { again.text.contains("ready") }
             try await fixture.shell("mneme keys list | grep -c revoked | grep 2")
             let third = try fixture.serve(
                 3, "--require-keys --join \(fixture.http(1)) --raft-port \(fixture.raftPort(3))",
                 before: "export MNEME_API_KEY=$(cat admin.key); exec")
-            try await until("node 3 has joined") { third.text.contains("ready") }
+            try await waitUntil("node 3 has joined") { third.text.contains("ready") }
             try await fixture.shell("mneme list --endpoints \(fixture.http(3)) | grep open")
         }
     }
@@ -81,7 +83,7 @@ extension ProcessFixture {
             let up = try fixture.mneme(
                 "cluster up --base-port \(base) -- --no-embeddings --api-key-file admin.key",
                 before: "openssl rand -hex 32 > admin.key; exec")
-            try await until("the command reports") { up.text.contains("Ctrl-C stops") || up.text.contains("Error") }
+            try await waitUntil("the command reports") { up.text.contains("Ctrl-C stops") || up.text.contains("Error") }
             try await fixture.shell(
                 """
                 for port in \(base) \(base + 1) \(base + 2); do
@@ -100,7 +102,7 @@ extension ProcessFixture {
             for command in ["keys create --agent ada --may admin > admin.key", "keys list"] {
                 let up = try fixture.mneme(
                     "cluster up --base-port \(base)", before: "export MNEME_EMBEDDINGS=off; exec")
-                try await until("the cluster is up") { up.text.contains("Ctrl-C stops") }
+                try await waitUntil("the cluster is up") { up.text.contains("Ctrl-C stops") }
                 try await fixture.shell("mneme \(command) --endpoints 127.0.0.1:\(base)")
                 up.child.send(SIGTERM)
                 _ = await up.ended()
@@ -112,7 +114,7 @@ extension ProcessFixture {
         try await ProcessFixture.run { fixture in
             try await fixture.shell("mneme certs create --nodes 127.0.0.1; mneme certs create --clients planner")
             let node = try fixture.serve(1, "--certs mneme-certs/node-1 --require-client-cert")
-            try await until("the node serves") { node.text.contains("ready") }
+            try await waitUntil("the node serves") { node.text.contains("ready") }
             try await fixture.shell(
                 """
                 mneme keys create --certs mneme-certs/node-1 --agent ada --may admin --certificate-name admin
@@ -173,7 +175,7 @@ extension ProcessFixture {
                 printf 'single\r\n' > admin.key
                 """#)
             let node = try fixture.serve(1, "--require-keys --api-key-file admin.key")
-            try await until("the node serves") { node.text.contains("ready") }
+            try await waitUntil("the node serves") { node.text.contains("ready") }
             try await fixture.shell(
                 #"""
                 if mneme keys create --agent ada --may admin >&- 2> said; then exit 1; fi

@@ -6,6 +6,8 @@ import JSON
 import Synchronization
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Backups of real nodes, restored into real nodes.
 @Suite(.serialized) struct BackupEndToEndTests {
     private final class Ledger: Sendable {
@@ -30,18 +32,18 @@ import Testing
                     }
                 }
                 defer { for writer in writers { writer.cancel() } }
-                try await until("some memories are written") { ledger.all.count >= 40 }
+                try await waitUntil("some memories are written") { ledger.all.count >= 40 }
                 // The follower lags when the backup is requested, so the backup is complete only if it waits on a read
                 // barrier.
                 real.cluster.child(follower)?.send(SIGSTOP)
                 let count = ledger.all.count
-                try await until("the follower has missed some writes") { ledger.all.count >= count + 40 }
+                try await waitUntil("the follower has missed some writes") { ledger.all.count >= count + 40 }
                 before = ledger.all
                 real.cluster.child(follower)?.send(SIGCONT)
                 let output = try await fixture.expect(
                     0, "backup 'my backup.tar' --json --endpoints \(real.client.endpoints[follower])")
                 index = UInt64(try #require(try JSONValue.parse(output)["index"]?.integerValue))
-                try await until("more writes are acknowledged") { ledger.all.count > before.count + 8 }
+                try await waitUntil("more writes are acknowledged") { ledger.all.count > before.count + 8 }
             }
             try await fixture.expect(0, "backup verify 'my backup.tar'", says: "is valid", "at index \(index)")
             #expect(try fixture.names() == ["my backup.tar"])
@@ -111,7 +113,7 @@ import Testing
             try fixture.serve(
                 3, "--join \(fixture.http(2)) --raft-port \(fixture.raftPort(3))",
                 before: "MNEME_API_KEY=$(cat admin.key) exec")
-            try await until("the new node has the memory") {
+            try await waitUntil("the new node has the memory") {
                 let listed = try fixture.mneme("list --consistency stale --endpoints \(fixture.http(3)) \(admin)")
                 return await listed.ended() == .code(0) && listed.text.contains("Day")
             }
@@ -203,7 +205,7 @@ import Testing
             try await fixture.expect(1, "backup b.tar --force --endpoints \(dying.endpoint)")
             #expect(try fixture.bytes("b.tar") == whole)
             let stopped = try fixture.mneme("backup out --endpoints \(silent.endpoint)")
-            try await until("half is written") {
+            try await waitUntil("half is written") {
                 try fixture.names(in: "out").contains { try fixture.bytes("out/\($0)").count == half.count }
             }
             stopped.child.send(SIGINT)
@@ -213,7 +215,7 @@ import Testing
             try await fixture.expect(
                 0, "backup out --endpoints \(dying.endpoint),\(fixture.http(1))", says: "trying the next node")
             try await fixture.expect(0, "backup verify out/mneme-*Z-mneme.tar")
-            try await until("the node has removed its copy") {
+            try await waitUntil("the node has removed its copy") {
                 try fixture.names(in: "n1/store") == ["CURRENT", "generation-1"]
             }
         }

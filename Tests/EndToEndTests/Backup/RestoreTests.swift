@@ -5,6 +5,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// `mneme restore` with real nodes. The new cluster has all the data and cannot be mistaken for the old one, and the
 /// source is unchanged.
 @Suite(.serialized) struct RestoreTests {
@@ -44,7 +46,7 @@ import Testing
             let joined = try await SingleNode.start(
                 data: target + "-2", output: target + "-2.log",
                 Self.segmentArguments + ["--join", "http://\(node.client.endpoints[0])", "--raft-port", "\(ports[1])"])
-            try await until("the new node has everything") {
+            try await waitUntil("the new node has everything") {
                 try await joined.client.status(of: 0).appliedIndex >= status.appliedIndex
             }
             let endpoints = node.client.endpoints + joined.client.endpoints

@@ -3,6 +3,8 @@ import Foundation
 import Raft
 import Testing
 
+import func TestSupport.waitUntil
+
 /// `mneme erase` on three real nodes, one of which is down at the time.
 @Suite struct ErasureEndToEndTests {
     private static let secret = "Zanzibarite Quokkaphone Xylotomous"
@@ -23,7 +25,7 @@ import Testing
             var nodes: [MnemeProcess] = []
             for node in 1...3 { nodes.append(try await fixture.startNode(node, "--node-id \(node) \(peers)")) }
             let endpoints = "--endpoints \(fixture.http(1)),\(fixture.http(2))"
-            try await until("the cluster can erase") {
+            try await waitUntil("the cluster can erase") {
                 try await fixture.client(1).members().document["feature_level"].flatMap { Int($0.text) } ?? 0 >= 9
             }
             let stored = try await fixture.client(1).store(StoreRequest(title: Self.secret, content: Self.secret))
@@ -44,7 +46,7 @@ import Testing
             try await fixture.expect(0, "\(erase) --no-wait", says: "erasing: \(receipt.id)")
             var report = try #require(try await fixture.client(2).erasures().first)
             #expect(try oldestEntry(of: 3, in: fixture) < report.number)
-            try await until("the running nodes have finished") {
+            try await waitUntil("the running nodes have finished") {
                 report = try await fixture.client(2).erasure(report.number)
                 return report.nodes.filter(\.isDone).map(\.id) == [1, 2]
             }

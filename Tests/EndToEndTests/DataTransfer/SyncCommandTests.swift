@@ -6,6 +6,8 @@ import Posix
 import TestCertificates
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import Import
 @testable import LegacyPeer
 
@@ -55,9 +57,9 @@ import Testing
                     "sync-daemon", "--peers", "\(hung.url),\(fixture.peer.url)", "--interval", "1", "--state",
                     directory.path + "/state", "--endpoints", "\(fixture.real.client.endpoints[0])",
                 ], outputPath: output)
-            try await until("the row is there") { fixture.peer.titles == ["ours"] }
+            try await waitUntil("the row is there") { fixture.peer.titles == ["ours"] }
             // The row arrives during a cycle, but the daemon logs only when the cycle ends.
-            try await until("the daemon says that the peer works again") {
+            try await waitUntil("the daemon says that the peer works again") {
                 try String(contentsOfFile: output, encoding: .utf8).contains("sync has recovered")
             }
             child.send(SIGTERM)

@@ -5,6 +5,8 @@ import JSON
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import Import
 @testable import LegacyPeer
 
@@ -68,7 +70,7 @@ import Testing
             #expect(try await patient.cycle().pulled == 1)
             try fixture.peer.insertRow("older", "imported too", at: early)
             // The pause between full passes is twenty times the duration of the last one.
-            try await until("the next full pass runs") { try await patient.cycle().pulled == 1 }
+            try await waitUntil("the next full pass runs") { try await patient.cycle().pulled == 1 }
             #expect(try await fixture.titles() == ["first", "slow", "imported", "imported too"])
         }
     }

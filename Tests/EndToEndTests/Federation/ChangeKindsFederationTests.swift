@@ -4,6 +4,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Each of v0.6.3's ten kinds of change is pushed to a v0.6.3 node in that release's format.
 @Suite(.serialized) struct ChangeKindsFederationTests {
     /// Uses W = 2 with one peer, so the peer has a write by the time it is acknowledged.
@@ -12,7 +14,7 @@ import Testing
         options.peers = 1
         try await Mesh.run(options) { mesh in
             // A new peer first receives a full copy of the store. Writes made during the copy would arrive twice.
-            try await eventually("the first copy is over") {
+            try await waitUntil("the first copy is over") {
                 let peers = try await mesh.client.status(of: 0).document["federation"]?["peers"]?.arrayValue
                 return peers?.first?["copying"]?.boolValue == false
             }
@@ -143,7 +145,7 @@ import Testing
             let made = try #require(try await client.allMemories().values.first { $0.title == "asked" })
             _ = try await client.callAPI("PUT", "/memories/\(made.id)", ["content": "changed"], agent: "bob")
             peer.inject(nil)
-            try await eventually("the peer has the decision") { peer.pendings.map(\.status) == ["approved"] }
+            try await waitUntil("the peer has the decision") { peer.pendings.map(\.status) == ["approved"] }
             #expect(peer.memory(title: "asked", namespace: "ops")?.content == "changed")
         }
     }

@@ -7,6 +7,8 @@ import Posix
 import ShimState
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Federated stores that write the same titles while their clocks are an hour apart.
 @Suite(.serialized) struct ClockFederationTests {
     /// The preloaded shim that offsets a node's clock.
@@ -67,7 +69,7 @@ import Testing
         }
         var last = try await traffic()
         var since = ContinuousClock.now
-        try await eventually("all stores are idle", within: .seconds(45)) {
+        try await waitUntil("all stores are idle", within: .seconds(45)) {
             let now = try await traffic()
             if now != last { (last, since) = (now, .now) }
             return ContinuousClock.now - since > .seconds(3)
@@ -78,7 +80,7 @@ import Testing
     func `stores with clocks an hour apart converge after writing the same titles`() async throws {
         try await withClocks { first, second, peer in
             for number in 0..<10 { try await first.remember("title \(number)", "start") }
-            try await eventually("all have the titles") {
+            try await waitUntil("all have the titles") {
                 try await second.allMemories().count == 10 && peer.memories.count == 10
             }
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -101,7 +103,7 @@ import Testing
             // A new write wins in every store immediately, regardless of the clock skew.
             for (turn, client) in [first, second, first].enumerated() {
                 try await client.remember("title 0", "last \(turn)")
-                try await eventually("the last write wins in every store", within: .seconds(10)) {
+                try await waitUntil("the last write wins in every store", within: .seconds(10)) {
                     let found = [
                         Self.contents(try await first.allMemories()), Self.contents(try await second.allMemories()),
                         Self.contents(peer.rows),

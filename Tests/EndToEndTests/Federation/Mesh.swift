@@ -200,21 +200,3 @@ struct PushSummary: Hashable {
     var count = 1
     var key: String?
 }
-
-/// Polls until the condition holds, and fails the test at the deadline.
-/// - Returns: The time spent waiting.
-@discardableResult
-func eventually(
-    _ what: String, within limit: Duration = .seconds(30), sourceLocation: SourceLocation = #_sourceLocation,
-    _ holds: () async throws -> Bool
-) async throws -> Duration {
-    let start = ContinuousClock.now
-    while try await !holds() {
-        guard ContinuousClock.now < start + limit else {
-            Issue.record("not within \(limit): \(what)", sourceLocation: sourceLocation)
-            throw CancellationError()
-        }
-        try await Task.sleep(for: .milliseconds(20))
-    }
-    return ContinuousClock.now - start
-}

@@ -5,6 +5,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import Import
 
 /// Runs the commands of docs/guide/migrating.md on a mesh whose nodes differ.
@@ -92,22 +94,22 @@ import Testing
         try await ProcessFixture.run { fixture in
             for node in ["a", "b", "c"] { try backUp(node, in: fixture.path) }
             try await Mesh.run(options) { mesh in
-                try await eventually("the pull") { try await mesh.client.allMemories().count == 2 }
+                try await waitUntil("the pull") { try await mesh.client.allMemories().count == 2 }
                 try await follow("Replace a mesh without downtime", mesh.real, in: fixture.path)
                 let events = try await mesh.client.callAPI("GET", "/kg/timeline?source_id=plan").json["events"]
                 #expect(events?.arrayValue?.map { $0["valid_until"]?.stringValue } == [Self.end])
                 let aliases = try await mesh.client.callAPI("GET", "/export").json["aliases"]
                 #expect(aliases?.arrayValue?.map { $0["alias"]?.stringValue } == ["roadmap"])
                 let old = mesh.peers[0]
-                try await eventually("the union") { old.memory("forgotten") != nil }
+                try await waitUntil("the union") { old.memory("forgotten") != nil }
 
                 try old.setPeers(mesh.urls + [mesh.peers[1].url])
                 let id = try await old.remember("temporary", "text", JSONObject([("namespace", "notes")]))
-                try await eventually("the store") { try await mesh.client.allMemories()[id] != nil }
+                try await waitUntil("the store") { try await mesh.client.allMemories()[id] != nil }
                 try await mesh.real.cluster.stop(0, within: .seconds(30))
                 try await mesh.real.untilServing([1, 2])
                 #expect(try await old.call("DELETE", "/api/v1/memories/\(id)").status == 200)
-                try await eventually("the deletion") {
+                try await waitUntil("the deletion") {
                     try await mesh.client.callAPI("GET", "/memories/\(id)", through: 1).status == 404
                 }
             }

@@ -4,6 +4,8 @@ import JSON
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Two single Mneme nodes that name each other as peers, each with a directory and a port that survive a restart.
 final class MnemePair {
     let directory: String
@@ -56,7 +58,7 @@ final class MnemePair {
 
 extension MemoryClient {
     nonisolated func waitUntilPeersHaveAll() async throws {
-        try await eventually("the peers have every change") {
+        try await waitUntil("the peers have every change") {
             let peers = try await status(of: 0).document["federation"]?["peers"]?.arrayValue ?? []
             return !peers.isEmpty && peers.allSatisfy { $0["copying"] == false && $0["owed_changes"] == 0 }
         }

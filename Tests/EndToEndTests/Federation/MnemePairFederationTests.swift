@@ -5,6 +5,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Two federated Mneme stores lose nothing when titles are reused, and keep memories that a client re-imports.
 @Suite(.serialized) struct MnemePairFederationTests {
     @Test func `a title that is stored, deleted and stored again reaches the peer and is not echoed`() async throws {
@@ -77,7 +79,7 @@ import Testing
             let ids = [try await client.remember("deleted", "right"), try await client.remember("changed", "right")]
             await pair.stop(0)
             try await pair.start(0, peers: peers)
-            try await eventually("the v0.6.3 node has both") { legacy.memories.count == 2 }
+            try await waitUntil("the v0.6.3 node has both") { legacy.memories.count == 2 }
             try await pair.settle()
             await pair.stop(0)
             let output = try await RestoreFixture.mneme([
@@ -97,14 +99,14 @@ import Testing
             await pair.stop(0)
             try await pair.start(0, data: restored, peers: peers)
             for address in peers { try await client.forgetPeer(address) }
-            try await eventually("the peers have undone the restore") {
+            try await waitUntil("the peers have undone the restore") {
                 try await client.texts() == [ids[1]: "mistake"]
             }
             #expect(try await client.callAPI("POST", "/import?on_conflict=replace", export).status == 200)
             try await pair.settle()
             let expected = [ids[0]: "right", ids[1]: "right"]
             for index in 0..<2 { #expect(try await pair[index].texts() == expected) }
-            try await eventually("the v0.6.3 node has them too") { legacy.rows.mapValues(\.content) == expected }
+            try await waitUntil("the v0.6.3 node has them too") { legacy.rows.mapValues(\.content) == expected }
         }
         await legacy.stop()
     }

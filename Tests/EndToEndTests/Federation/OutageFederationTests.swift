@@ -5,6 +5,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Peers that were unreachable receive every change soon after they return, also across a change of leader.
 @Suite(.serialized) struct OutageFederationTests {
     /// Makes writes of every kind, including changes to existing memories.
@@ -191,7 +193,7 @@ import Testing
             try await mesh.real.cluster.kill(old)
             peer.inject(nil)
             let client = MemoryClient(endpoints: [mesh.real.cluster.endpoints[(old + 1) % 3]])
-            try await eventually("another node is the leader") {
+            try await waitUntil("another node is the leader") {
                 let leader = try await client.status(of: 0).leaderID
                 return leader != nil && leader != UInt64(old + 1)
             }

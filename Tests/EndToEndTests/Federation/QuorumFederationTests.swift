@@ -5,6 +5,8 @@ import LegacyPeer
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Write responses while peers are up, slow, down or hanging. They must match v0.6.3 and must never be slower.
 @Suite(.serialized) struct QuorumFederationTests {
     /// The faults injected into the two peers.
@@ -79,7 +81,7 @@ import Testing
         try await Mesh.run(options) { mesh in
             // A cluster's first writes wait for its feature level to rise. That wait must not count in the measurement.
             for index in 0..<3 {
-                try await eventually("the feature level has risen") {
+                try await waitUntil("the feature level has risen") {
                     try await mesh.client.members(first: index).document["feature_level"]?.integerValue != 0
                 }
             }
@@ -98,14 +100,14 @@ import Testing
                 for peer in mesh.peers { peer.inject(nil) }
                 // With W = 1, writes do not wait for the peers, so the peers may lag when the next fault is injected.
                 guard quorum > 1, condition.acceptingCount < 2 else { continue }
-                try await eventually("the peers have all after \(condition)") {
+                try await waitUntil("the peers have all after \(condition)") {
                     mesh.peers.allSatisfy { $0.memory(title: "\(condition) led") != nil }
                         && mesh.peers.allSatisfy { $0.memory(title: "\(condition) followed") != nil }
                 }
             }
             let all = try await mesh.client.allMemories()
             #expect(all.count == 2 * PeerCondition.allCases.count, "every write is stored, whatever its response")
-            for peer in mesh.peers { try await eventually("a peer has all, W=\(quorum)") { peer.rows == all } }
+            for peer in mesh.peers { try await waitUntil("a peer has all, W=\(quorum)") { peer.rows == all } }
         }
     }
 
@@ -135,7 +137,7 @@ import Testing
             #expect(try await mesh.client.callAPI("DELETE", "/memories/\(id)").status == 503)
             #expect(mesh.peers[0].memory(id) != nil)
             mesh.peers[0].inject(nil)
-            try await eventually("every peer has the deletion") { mesh.peers.allSatisfy { $0.memory(id) == nil } }
+            try await waitUntil("every peer has the deletion") { mesh.peers.allSatisfy { $0.memory(id) == nil } }
         }
     }
 
@@ -158,7 +160,7 @@ import Testing
             peer.inject(PeerFault(.hold(.milliseconds(700))))
             let clients = (0..<3).map { _ in MemoryClient(endpoints: client.endpoints) }
             async let held = clients[0].callAPI("POST", "/memories", ["title": "other", "content": "c"])
-            try await eventually("the first push is under way") { !peer.receivedPushes.isEmpty }
+            try await waitUntil("the first push is under way") { !peer.receivedPushes.isEmpty }
             peer.inject(PeerFault(.rejection))
             async let first = clients[1].callAPI("POST", "/memories", ["title": "t", "content": "one"])
             async let second = clients[2].callAPI("POST", "/memories", ["title": "t", "content": "two"])
@@ -187,7 +189,7 @@ import Testing
             try await client.waitUntilPeersHaveAll()
             #expect(try await status() == 503, "the copy of the whole store was rejected too")
             peer.inject(nil)
-            try await eventually("the repetition succeeds") { try await status() == 201 }
+            try await waitUntil("the repetition succeeds") { try await status() == 201 }
             #expect(peer.memory(title: "t") != nil)
         }
     }
@@ -199,7 +201,7 @@ import Testing
             // The deletion is pushed alone, and the memory is pushed only after the peer has responded to it.
             #expect(try await client.callAPI("DELETE", "/memories/\(id)").status == 503)
             #expect(try await client.callAPI("POST", "/memories", ["title": "last", "content": "c"]).status == 503)
-            try await eventually("the peer has all", within: .seconds(15)) { peer.memories.map(\.title) == ["last"] }
+            try await waitUntil("the peer has all", within: .seconds(15)) { peer.memories.map(\.title) == ["last"] }
         }
     }
 

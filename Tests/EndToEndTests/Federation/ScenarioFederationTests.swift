@@ -6,6 +6,8 @@ import LegacyPeer
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// The scenarios in which v0.6.3 diverges or loses acknowledged writes, run with one Mneme node in the mesh.
 ///
 /// They are numbered as in docs/reference/federation.md. Where a mesh with Mneme also loses data, the test
@@ -29,11 +31,11 @@ import Testing
     @Test func `S1: of two concurrent updates the later one wins and the other is lost`() async throws {
         try await Self.withPeer(quorum: 1) { client, peer in
             let id = try await client.remember("M")
-            try await eventually("both have it") { peer.memory(id) != nil }
+            try await waitUntil("both have it") { peer.memory(id) != nil }
             peer.inject(PeerFault(.hold(.milliseconds(300)), times: 1))
             #expect(try await client.callAPI("PUT", "/memories/\(id)", ["content": "x"]).status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "y"]).status == 200)
-            try await eventually("both agree") {
+            try await waitUntil("both agree") {
                 try await client.allMemories()[id]?.content == "y" && peer.memory(id)?.content == "y"
             }
         }
@@ -43,7 +45,7 @@ import Testing
         try await Self.withPeer { client, peer in
             peer.setClockOffset(.seconds(3_600))
             let id = try await peer.remember("M", "from the future")
-            try await eventually("it is here") { try await client.allMemories()[id] != nil }
+            try await waitUntil("it is here") { try await client.allMemories()[id] != nil }
             #expect(try await client.callAPI("PUT", "/memories/\(id)", ["content": "now"]).status == 200)
             #expect(peer.memory(id)?.content == "now")
         }
@@ -58,7 +60,7 @@ import Testing
             #expect(try await client.callAPI("PUT", "/memories/\(id)", ["priority": 1]).status == 200)
             #expect(try await priority() == 1 && peer.memory(id)?.priority == 9)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "new"]).status == 200)
-            try await eventually("the old priority is back") { try await priority() == 9 }
+            try await waitUntil("the old priority is back") { try await priority() == 9 }
         }
     }
 
@@ -70,7 +72,7 @@ import Testing
         try await Mesh.run(options) { mesh in
             let id = try await mesh.client.remember("T1")
             #expect(try await mesh.peers[0].call("PUT", "/api/v1/memories/\(id)", ["title": "T2"]).status == 200)
-            try await eventually("all know the new title") {
+            try await waitUntil("all know the new title") {
                 try await mesh.client.allMemories()[id]?.title == "T2" && mesh.peers[1].memory(id)?.title == "T2"
             }
         }
@@ -84,12 +86,12 @@ import Testing
             let mine = try await client.remember("T", "mine")
             let theirs = try await peer.remember("T", "theirs")
             peer.inject(nil)
-            try await eventually("the contents agree", within: .seconds(20)) {
+            try await waitUntil("the contents agree", within: .seconds(20)) {
                 try await client.allMemories()[mine]?.content == "theirs"
             }
             #expect(mine != theirs && peer.memories.map(\.id) == [theirs])
             #expect(try await client.callAPI("DELETE", "/memories/\(mine)").status == 200)
-            try await eventually("the peer deletes it under its own id", within: .seconds(20)) { peer.memories.isEmpty }
+            try await waitUntil("the peer deletes it under its own id", within: .seconds(20)) { peer.memories.isEmpty }
             try await Task.sleep(for: .seconds(2))
             #expect(try await client.allMemories().isEmpty, "two catch-up rounds restore nothing")
         }
@@ -98,12 +100,12 @@ import Testing
     @Test func `S8: a missed deletion is sent again, even if the peer has updated the memory since`() async throws {
         try await Self.withPeer(quorum: 1) { client, peer in
             let id = try await client.remember("M")
-            try await eventually("both have it") { peer.memory(id) != nil }
+            try await waitUntil("both have it") { peer.memory(id) != nil }
             peer.inject(PeerFault(.error))
             #expect(try await client.callAPI("DELETE", "/memories/\(id)").status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
             peer.inject(nil)
-            try await eventually("it is gone there too") { peer.memory(id) == nil }
+            try await waitUntil("it is gone there too") { peer.memory(id) == nil }
             #expect(try await client.allMemories().isEmpty)
         }
     }
@@ -114,7 +116,7 @@ import Testing
             let reply = try await client.push("memories", [MeshRow.pushed("m")])
             #expect(reply.json["noop"] == 1)
             #expect(try await client.allMemories().isEmpty)
-            try await eventually("the peer receives the deletion") {
+            try await waitUntil("the peer receives the deletion") {
                 peer.pushSummaries.contains { $0.list == "deletions" }
             }
             // In the other direction, a delayed push reaches the peer after its deletion, and the memory is deleted
@@ -123,25 +125,25 @@ import Testing
             #expect(try await client.callAPI("POST", "/memories", ["title": "M", "content": "c"]).status == 503)
             let id = try #require(try await client.allMemories().keys.first)
             _ = try await client.callAPI("DELETE", "/memories/\(id)")
-            try await eventually("the memory arrives late") { peer.memory(id) != nil }
+            try await waitUntil("the memory arrives late") { peer.memory(id) != nil }
             await peer.catchUp()
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
-            try await eventually("it is deleted again") { peer.memory(id) == nil }
+            try await waitUntil("it is deleted again") { peer.memory(id) == nil }
         }
     }
 
     @Test func `S11: a memory archived locally and updated at the peer ends up live in both stores`() async throws {
         try await Self.withPeer(quorum: 1) { client, peer in
             let id = try await client.remember("M")
-            try await eventually("both have it") { peer.memory(id) != nil }
+            try await waitUntil("both have it") { peer.memory(id) != nil }
             peer.inject(PeerFault(.error))
             #expect(try await client.callAPI("POST", "/archive", ["ids": [.string(id)]]).status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
-            try await eventually("it is live here") { try await client.allMemories()[id]?.content == "again" }
+            try await waitUntil("it is live here") { try await client.allMemories()[id]?.content == "again" }
             #expect(try await client.callAPI("GET", "/archive").json["count"] == 0)
             peer.inject(nil)
             try await client.remember("later")
-            try await eventually("the peer has every change") { peer.memory(title: "later") != nil }
+            try await waitUntil("the peer has every change") { peer.memory(title: "later") != nil }
             #expect(peer.memory(id)?.content == "again" && peer.archive.isEmpty)
         }
     }
@@ -164,12 +166,12 @@ import Testing
             try peer.setPeers([])
             peer.setClockOffset(.seconds(3_600))
             try await peer.remember("ahead")
-            try await eventually("the row after the invalid ones is pulled") {
+            try await waitUntil("the row after the invalid ones is pulled") {
                 try await client.allMemories().count == 1
             }
             peer.setClockOffset(.seconds(-60))
             try await peer.remember("behind")
-            try await eventually("an earlier one is read too") { try await client.allMemories().count == 2 }
+            try await waitUntil("an earlier one is read too") { try await client.allMemories().count == 2 }
         }
         try directory.remove()
     }
@@ -189,7 +191,7 @@ import Testing
                 "POST", "/entities", ["canonical_name": "Ada", "namespace": "people"])
             #expect((200..<300).contains(entity.status), "\(entity.json.text)")
             let all = try await client.allMemories()
-            try await eventually("the peer has the same memories") { peer.rows == all }
+            try await waitUntil("the peer has the same memories") { peer.rows == all }
             #expect(all["old"] != nil && all[a] == nil)
         }
     }

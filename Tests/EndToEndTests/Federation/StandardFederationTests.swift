@@ -3,6 +3,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 /// The later change of a standard wins, in whatever order the changes arrive.
 @Suite(.serialized) struct StandardFederationTests {
     @Test func `a full copy does not undo the peer's later changes of standards`() async throws {
@@ -19,7 +21,7 @@ import Testing
             // A third store's standard is not relayed, so its arrival shows that the copy has sent the standards.
             try await push("third", standard: old, to: pair[0])
             try await pair[0].forgetPeer(pair.url(1))
-            try await eventually("the copy has arrived") { try await standard(of: "third", at: pair[1]) == old }
+            try await waitUntil("the copy has arrived") { try await standard(of: "third", at: pair[1]) == old }
             for (namespace, id) in expected { #expect(try await standard(of: namespace, at: pair[1]) == id) }
         }
     }
@@ -37,7 +39,7 @@ import Testing
             try await bindUnannounced(
                 ["a%2Freplaced": older, "cleared": older, "lost": nil, "outdated": older], at: peer)
             try await mesh.client.forgetPeer(peer.url)
-            try await eventually("the copy has arrived") { standards(at: peer)["outdated"] == own }
+            try await waitUntil("the copy has arrived") { standards(at: peer)["outdated"] == own }
             try #require(standards(at: peer) == ["a/replaced": older, "cleared": older, "lost": own, "outdated": own])
             try await waitForRejections(2, at: mesh.client)
             try await mesh.client.waitUntilPeersHaveAll()
@@ -120,7 +122,7 @@ import Testing
     }
 
     private func waitForRejections(_ count: Int, at client: MemoryClient) async throws {
-        try await eventually("the status shows \(count) rejected changes") {
+        try await waitUntil("the status shows \(count) rejected changes") {
             try await peerStatus(at: client)?["refused_changes"]?.integerValue == count
         }
     }

@@ -4,6 +4,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Reusing, renaming and swapping titles with a v0.6.3 peer, which merges by title and keeps no tombstones.
 @Suite(.serialized) struct TitleFederationTests {
     /// Catch-up is off, so that only pushes can bring the peer up to date.
@@ -48,7 +50,7 @@ import Testing
             try #require(new != old)
             try await client.push("memories", [try #require(peer.memory(new)).json])
             try await client.push("deletions", [.string(old)])
-            try await eventually("a pull confirms the new id") { try await client.texts() == [new: "new"] }
+            try await waitUntil("a pull confirms the new id") { try await client.texts() == [new: "new"] }
             try await client.waitUntilPeersHaveAll()
             #expect(peer.rows.mapValues(\.content) == [new: "new"])
         }
@@ -65,7 +67,7 @@ import Testing
             #expect(try await client.callAPI("PUT", "/memories/\(red)", ["title": "pink"]).status == 200)
             if isCopied {
                 try await client.forgetPeer(peer.url)
-                try await eventually("the copy has begun") {
+                try await waitUntil("the copy has begun") {
                     try await client.status(of: 0).document["federation"]?["peers"]?.arrayValue?.first?["copying"]
                         == true
                 }

@@ -5,6 +5,8 @@ import JSON
 import LegacyPeer
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Federation with many rows, large rows, rows with equal timestamps, and rows that a peer rejects.
 @Suite(.serialized) struct VolumeFederationTests {
     /// Unoptimised nodes and peers need minutes on a slow machine.
@@ -32,7 +34,7 @@ import Testing
             Self.pushes(9_998) + [["sender_agent_id": "host:elsewhere", "memories": .array(others)]]
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
-            let time = try await eventually("all rows were read", within: Self.transferTimeout) {
+            let time = try await waitUntil("all rows were read", within: Self.transferTimeout) {
                 try await mesh.client.callAPI("GET", "/stats").json["total"]?.integerValue == 10_000
             }
             print("10 000 rows read in \(time)")
@@ -51,7 +53,7 @@ import Testing
             for push in Self.pushes(10_000) {
                 #expect(try await mesh.client.callAPI("POST", "/sync/push", push).status == 200)
             }
-            let time = try await eventually("the peer has all", within: Self.transferTimeout) {
+            let time = try await waitUntil("the peer has all", within: Self.transferTimeout) {
                 receiving.memories.count == 10_000
             }
             print("10 000 rows pushed in \(time)")
@@ -78,7 +80,7 @@ import Testing
                 let push: JSONValue = ["sender_agent_id": "host:elsewhere", "memories": .array(rows)]
                 #expect(try await peer.call("POST", "/api/v1/sync/push", push).status == 200)
             }
-            try await eventually("all rows were read", within: Self.transferTimeout) {
+            try await waitUntil("all rows were read", within: Self.transferTimeout) {
                 try await mesh.client.callAPI("GET", "/stats").json["total"]?.integerValue == 700
             }
         }
@@ -103,7 +105,7 @@ import Testing
             #expect(link.status == 201)
             try await mesh.client.remember("after")
             #expect(peer.memory(title: "after") != nil && peer.memory(id) == nil && peer.memory(theirs) != nil)
-            try await eventually("the log names the link") {
+            try await waitUntil("the log names the link") {
                 try Storage.text(mesh.real.cluster.layout.members[0].logPath).contains(
                     "rejected the change 'linked' of \(id)")
             }
@@ -131,13 +133,13 @@ import Testing
             let node = try await SingleNode.start(
                 data: member.dataDirectory, output: member.logPath + "-2",
                 Mesh.arguments(peers: [late.url], quorum: 2))
-            let time = try await eventually("a write is acknowledged during the copy", within: .seconds(30)) {
+            let time = try await waitUntil("a write is acknowledged during the copy", within: .seconds(30)) {
                 try await node.client.callAPI("POST", "/memories", ["title": "new", "content": "c"]).status == 201
             }
             print("a write counted \(time) after the start, beside a copy at \(late.memories.count)")
             #expect(late.memories.count < 5_000)
             late.inject(nil)
-            try await eventually("the late peer has all", within: Self.transferTimeout) { late.memories.count == 5_001 }
+            try await waitUntil("the late peer has all", within: Self.transferTimeout) { late.memories.count == 5_001 }
             await node.stop()
             await late.stop()
         }

@@ -7,6 +7,8 @@ import PersonalNode
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 @testable import Import
 
 /// A user with an empty home directory whose path is too long for a Unix socket address.
@@ -55,7 +57,7 @@ struct TestUser {
             let first = try await user.processID()
             try "\(Int.max) /bin/false".write(toFile: directory + "/build", atomically: true, encoding: .utf8)
             try FileManager.default.moveItem(atPath: directory + "/data", toPath: user.home + "/trash")
-            try await until("the node exits") { access("/proc/\(first)/cwd", F_OK) != 0 }
+            try await waitUntil("the node exits") { access("/proc/\(first)/cwd", F_OK) != 0 }
             #expect(try await agent.call("stats")["total"] == 0)
         }
     }
@@ -84,7 +86,7 @@ struct TestUser {
             try await Task.sleep(for: .milliseconds(1_600))
             #expect(try await user.processID() == first)
             #expect(await agent.waitForExit() == .code(0))
-            try await until("the node exits") { access(user.node().directory.endpoint.host, F_OK) != 0 }
+            try await waitUntil("the node exits") { access(user.node().directory.endpoint.host, F_OK) != 0 }
             #expect(try await user.agent().call("stats")["total"] == 1)
         }
     }

@@ -2,6 +2,8 @@ import Client
 import ClusterTools
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Leases through the Swift client, on three real nodes.
 struct LeaseEndToEndTests {
     @Test func `the line survives the leader, a cancelled waiter leaves it, and a late write is refused`() async throws
@@ -21,10 +23,10 @@ struct LeaseEndToEndTests {
                             return lease.token
                         }
                     })
-                try await until("\(name) waits") { try await real.client.leases().first?.waiting.last == name }
+                try await waitUntil("\(name) waits") { try await real.client.leases().first?.waiting.last == name }
             }
             waiters[1].cancel()
-            try await until("one waiter has left") { try await real.client.leases().first?.waiting.count == 2 }
+            try await waitUntil("one waiter has left") { try await real.client.leases().first?.waiting.count == 2 }
             try await real.cluster.kill(leader)
             #expect(try await real.client.leases().first?.waiting == ["ada", "bo"])
 

@@ -3,11 +3,13 @@ import ClusterTools
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// A watch on real nodes, across the loss of its node and a restore.
 @Suite(.timeLimit(.minutes(2))) struct WatchEndToEndTests {
     @Test func `a watch resumes on another node, and a restored cluster refuses its position`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: RestoreFixture.segmentArguments) { real in
-            try await until("the cluster issues positions") { try await real.client.list().position != nil }
+            try await waitUntil("the cluster issues positions") { try await real.client.list().position != nil }
             let listed = try await real.client.list().position
             _ = try await real.store("first", through: 1)
             let watch = try await MemoryClient(endpoints: real.client.endpoints).watch(after: listed)

@@ -6,6 +6,8 @@ import JSON
 import Synchronization
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Webhook deliveries from real processes to a real listener while the delivering leader is killed.
 @Suite(.serialized) struct WebhookEndToEndTests {
     private static let secret = "correct horse"
@@ -25,7 +27,7 @@ import Testing
 
             var acknowledged: [AcknowledgedMemory] = []
             for number in 0..<60 { acknowledged.append(try await real.store("before \(number)", through: number % 3)) }
-            try await until("the leader has sent 30 deliveries") { receiver.requests.count == 30 }
+            try await waitUntil("the leader has sent 30 deliveries") { receiver.requests.count == 30 }
             let old = try await real.leader()
             try await real.cluster.kill(old)
             receiver.resume()
@@ -33,7 +35,7 @@ import Testing
                 acknowledged.append(try await real.store("after \(number)", through: (old + 1 + number % 2) % 3))
             }
             let wanted = Set(acknowledged.map(\.id))
-            try await until("every store is delivered") {
+            try await waitUntil("every store is delivered") {
                 try wanted.isSubset(of: receiver.requests.map { try Self.memoryID($0) })
             }
             // A repeated delivery keeps its delivery number.
@@ -51,7 +53,7 @@ import Testing
                 "the unanswered delivery is repeated")
 
             // The log counts each delivery once, regardless of which node sent it and how often.
-            try await until("every delivery is recorded") {
+            try await waitUntil("every delivery is recorded") {
                 let reply = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/subscriptions"))
                 let rows = try JSONValue.parse(reply.response.bodyText)["subscriptions"]?.arrayValue
                 let row = try #require(rows?.first)

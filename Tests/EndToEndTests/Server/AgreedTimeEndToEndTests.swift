@@ -6,6 +6,8 @@ import Posix
 import ShimState
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Expiry on a single node that is stopped, suspended and restarted under clocks that the test controls.
 @Suite struct AgreedTimeEndToEndTests {
     private static let hour: Int64 = 3_600
@@ -60,7 +62,7 @@ import Testing
         func collect() async throws -> JSONValue { try await send("POST", "/api/v1/gc") }
 
         func waitForAgreement() async throws {
-            try await until("the clocks are compared", seconds: 60) {
+            try await waitUntil("the clocks are compared", within: .seconds(60)) {
                 try await send("GET", "/cluster/v1/status")["clock"]?["agreed_seconds_ago"]?.integerValue != nil
             }
         }
@@ -106,7 +108,9 @@ import Testing
             #expect(try await fixture.archived() == ["plan"])
             #expect(try await fixture.collect()["deferred"]?.stringValue?.contains("trusts its clock again") == true)
             try await fixture.restart(clock: 9 * Self.day + 660)
-            try await until("the node runs GC", seconds: 60) { try await fixture.archived().contains("old") }
+            try await waitUntil("the node runs GC", within: .seconds(60)) {
+                try await fixture.archived().contains("old")
+            }
         }
     }
 
@@ -120,7 +124,7 @@ import Testing
             #expect(refusal.hasPrefix("expires_at is in the past") && refusal.contains("clock"), "\(refusal)")
             #expect(try await fixture.collect()["deferred"] != nil)
             try await fixture.restart(clock: 660)
-            try await until("the memory is back", seconds: 60) { try await fixture.listed() == ["old"] }
+            try await waitUntil("the memory is back", within: .seconds(60)) { try await fixture.listed() == ["old"] }
             #expect(try await fixture.archived().isEmpty)
             #expect(try await fixture.store("new", expiresAt: tomorrow)["id"] != nil)
         }

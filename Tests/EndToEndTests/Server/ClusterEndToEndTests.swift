@@ -4,6 +4,8 @@ import Drills
 import Foundation
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Three real processes, a real network and a real disk.
 @Suite(.serialized) struct ClusterEndToEndTests {
     @Test func `kill -9 of the leader loses no acknowledged write, and the verifier detects a deletion`() async throws {
@@ -49,7 +51,7 @@ import Testing
         try await RealCluster.run(nodes: 3) { real in
             let leader = try await real.leader()
             for index in 0..<3 where index != leader { try await real.cluster.kill(index) }
-            try await until("the isolated leader steps down") {
+            try await waitUntil("the isolated leader steps down") {
                 try await real.client.status(of: leader).leaderID == nil
             }
             let reply = try await real.client.sendOnce(
@@ -82,8 +84,8 @@ import Testing
             let writer = (away + 1) % 3
             try await real.cluster.kill(away)
             for number in 0..<200 { acknowledged.append(try await real.store("gap \(number)", through: writer)) }
-            try await until("the log is compacted") { try await real.client.status(of: writer).firstIndex > 100 }
-            try await until("the leader notices that the peer is gone") {
+            try await waitUntil("the log is compacted") { try await real.client.status(of: writer).firstIndex > 100 }
+            try await waitUntil("the leader notices that the peer is gone") {
                 let peers = try await real.client.status(of: try await real.leader()).peers
                 return peers.contains { $0.id == UInt64(away + 1) && ($0.lastContactMilliseconds ?? 0) > 700 }
             }

@@ -4,6 +4,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Real clusters that share the default name and contact each other by mistake, and advertised addresses that differ
 /// from the listen address.
 @Suite(.serialized) struct ClusterIsolationTests {
@@ -11,7 +13,7 @@ import Testing
     /// unresponsive member would block.
     private func waitForIdentities(_ fixture: ProcessFixture) async throws {
         for node in 0...1 {
-            try await until("the feature level has risen") {
+            try await waitUntil("the feature level has risen") {
                 try await fixture.client(node).members().document["feature_level"]?.integerValue != 0
             }
         }
@@ -27,7 +29,7 @@ import Testing
             _ = try await fixture.client(0).addMember(NewMember(address: fixture.raft(1)), waitMilliseconds: 0)
             let identity = try await fixture.client(0).members().identity
             for _ in 0..<2 {
-                try await until("a refusal") { ours.text.contains("refused") }
+                try await waitUntil("a refusal") { ours.text.contains("refused") }
                 try #require(ours.text.contains("of another cluster"), "\(ours.text)")
                 try await fixture.store(through: 0)
                 ours.child.send(SIGTERM)
@@ -48,7 +50,7 @@ import Testing
             try await waitForIdentities(fixture)
             _ = try await fixture.client(0).addMember(NewMember(address: fixture.raft(2)), waitMilliseconds: 0)
             try fixture.serve(2, "--join \(fixture.http(1)) --raft-port \(fixture.raftPort(2))")
-            try await until("the other cluster is rejected") { other.text.contains("refused: ") }
+            try await waitUntil("the other cluster is rejected") { other.text.contains("refused: ") }
             try await fixture.store(through: 2)
             let identity = try #require(try await fixture.client(1).members().identity)
             #expect(try await fixture.client(2).members().identity == identity)
@@ -66,7 +68,7 @@ import Testing
         try await ProcessFixture.run { fixture in
             let node = try fixture.serve(
                 0, (0..<3).map { "--peer \($0 + 1)=\(fixture.raft($0))" }.joined(separator: " "))
-            try await until("it is ready") { node.text.contains("ready") }
+            try await waitUntil("it is ready") { node.text.contains("ready") }
             let body = Array(#"{"title":"t","content":"c"}"#.utf8)
             let request = ClientRequest(method: "POST", target: "/api/v1/memories", body: body)
             let text = try await fixture.client(0).sendOnce(request, to: 0).response.bodyText
@@ -83,7 +85,7 @@ import Testing
             ]
             for words in lines {
                 let node = try fixture.serve(0, "--raft-port \(fixture.raftPort(0)) \(words)")
-                try await until("it is ready") { node.text.contains("ready") || node.child.exit != nil }
+                try await waitUntil("it is ready") { node.text.contains("ready") || node.child.exit != nil }
                 #expect(node.text.contains("(raft \(fixture.raft(0)))"), "\(words): \(node.text)")
                 node.child.send(SIGTERM)
                 #expect(await node.ended() == .code(0))
@@ -99,7 +101,7 @@ import Testing
     func `an IPv6 address is printed in a form that clients accept`() async throws {
         try await ProcessFixture.run { fixture in
             let node = try fixture.serve(0, "--host ::1 --raft-port \(fixture.raftPort(0))")
-            try await until("it is ready") { node.text.contains("ready") }
+            try await waitUntil("it is ready") { node.text.contains("ready") }
             let url = "http://[::1]:\(fixture.port(0))"
             #expect(node.text.contains("ready: \(url) (raft [::1]:\(fixture.raftPort(0)))"))
             #expect(try await fixture.mneme("list --endpoints '\(url)'").ended() == .code(0))
@@ -126,10 +128,10 @@ import Testing
             let second = "--peer 2=\(fixture.raft(1))"
             let named = try fixture.serve(1, "--node-id 2 --peer 1=\(fixture.raft(0)) \(second)")
             try fixture.serve(2, "--peer 1=\(fixture.raft(2)) \(second)")
-            try await until("the other cluster has connected") { named.text.contains("peer connected") }
+            try await waitUntil("the other cluster has connected") { named.text.contains("peer connected") }
             // A read waits for a leader for longer than an election takes.
             let read = ClientRequest(method: "GET", target: "/api/v1/memories")
-            try await until("it is ready") { named.text.contains("ready") }
+            try await waitUntil("it is ready") { named.text.contains("ready") }
             #expect(try await fixture.client(1).sendOnce(read, to: 0).response.status == 503)
             try fixture.serve(0, "--peer 1=\(fixture.raft(0)) \(second)")
             try await fixture.store(through: 0)

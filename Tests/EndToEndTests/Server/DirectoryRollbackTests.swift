@@ -5,6 +5,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Real nodes whose data directories are rolled back to older copies. A node that is behind the state its peers have
 /// seen must exit with an explanation, so that no acknowledged write is lost silently.
 @Suite(.serialized) struct DirectoryRollbackTests {
@@ -42,7 +44,7 @@ import Testing
             for number in 0..<10 { _ = try await real.store("other \(number)", through: 0) }
             try real.cluster.start(2)
             // Either node may detect the conflict first. Terms were reused, so the entry that reveals it varies too.
-            try await until("a node exits") { (0...2).contains { real.cluster.child($0)?.exit != nil } }
+            try await waitUntil("a node exits") { (0...2).contains { real.cluster.child($0)?.exit != nil } }
             let index = try #require((0...2).first { real.cluster.child($0)?.exit != nil })
             #expect(real.cluster.child(index)?.exit == Self.rejectedExit)
             let log = try copies.log(of: index)

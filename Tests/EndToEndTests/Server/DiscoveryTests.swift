@@ -4,6 +4,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Nodes that work out how to start, and the manual's recipes for recovery.
 @Suite(.serialized) struct DiscoveryTests {
     @discardableResult
@@ -20,7 +22,7 @@ import Testing
 
     private func waitForVoters(_ ids: [UInt64], _ fixture: ProcessFixture) async throws {
         for node in 1...3 {
-            try await until("voters \(ids) on node \(node)") {
+            try await waitUntil("voters \(ids) on node \(node)") {
                 let cluster = try await fixture.client(node).members()
                 return cluster.identity != nil && cluster.members.map(\.id) == ids
                     && cluster.members.allSatisfy { $0.role == "voter" }
@@ -38,12 +40,12 @@ import Testing
             await kill(founders)
             try FileManager.default.removeItem(atPath: fixture.path + "/n3")
             let alone = try serve(3, fixture)
-            try await until("a start") { alone.text.contains(" ready: ") }
+            try await waitUntil("a start") { alone.text.contains(" ready: ") }
             for node in 1...2 { try serve(node, fixture) }
             #expect(await alone.ended() == .code(75), "\(alone.text)")
 
             let waiting = try serve(3, fixture)
-            try await until("a reason") { waiting.text.contains("mneme cluster remove 3") }
+            try await waitUntil("a reason") { waiting.text.contains("mneme cluster remove 3") }
             #expect(!waiting.text.contains(" ready: "))
             await kill([waiting])
             try serve(3, fixture, "--if-lost replace")

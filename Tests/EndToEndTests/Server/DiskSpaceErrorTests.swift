@@ -3,6 +3,8 @@ import ClusterTools
 import Foundation
 import Testing
 
+import func TestSupport.waitUntil
+
 /// A node reports a lack of disk space when, and only when, that is the cause.
 @Suite(.serialized) struct DiskSpaceErrorTests {
     @Test func `a file size limit is reported as the cause`() async throws {
@@ -23,11 +25,11 @@ import Testing
             let low = (leader + 1) % 3
             try await real.client.writeLarge(0..<1, to: low)
             try disks[low].resize(mebibytes: 15)
-            try await until("the follower is low on disk space", seconds: 60) {
+            try await waitUntil("the follower is low on disk space", within: .seconds(60)) {
                 try await real.client.storage(of: low)["problems"]?.text.contains("nearly full") == true
             }
             // The status also reports a shortage of the reserve, at which the log still accepts entries.
-            try await until("its log is short of space", seconds: 60) {
+            try await waitUntil("its log is short of space", within: .seconds(60)) {
                 try String(contentsOfFile: real.cluster.layout.members[low].logPath, encoding: .utf8)
                     .contains("too little free space for new writes")
             }

@@ -2,6 +2,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Runs the commands of docs/operations/fleet.md against real nodes.
 @Suite(.serialized) struct FleetCommandTests {
     @Test func `fleet up resumes its fleet, whose subtrees can be placed, moved and backed up`() async throws {
@@ -14,7 +16,7 @@ import Testing
             func withFleet(shards: Int, _ body: () async throws -> Void) async throws {
                 let up = try fixture.mneme(
                     "fleet up --shards \(shards) --base-port \(base) -- \(ProcessFixture.smallLog)")
-                try await until("the fleet is up") {
+                try await waitUntil("the fleet is up") {
                     try #require(up.child.exit == nil, "\(up.text)")
                     return up.text.contains("Ctrl-C stops")
                 }

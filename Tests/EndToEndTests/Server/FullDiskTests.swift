@@ -5,6 +5,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// A small tmpfs that tests can fill. Mounting requires root, so tests check `isPossible` first.
 struct SmallDisk {
     let path: String
@@ -141,7 +143,7 @@ struct SmallDisk {
             let output = String(decoding: Array(reply.body.readableBytesView), as: UTF8.self)
             let requirement = /[0-9]+ MiB free, (7|9|11|15) MiB needed/
             #expect(reply.status == 503 && output.contains(requirement), "\(reply.status) \(output)")
-            try await until("the log is short of space") { node.process.text.contains("too little free space") }
+            try await waitUntil("the log is short of space") { node.process.text.contains("too little free space") }
             await node.stop()
             let log = node.process.text
             #expect(log.contains("/data/log has too little free space for new writes: "), "\(log)")

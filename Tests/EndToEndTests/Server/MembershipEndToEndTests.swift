@@ -5,6 +5,8 @@ import Foundation
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Membership changes in running clusters of real processes.
 @Suite(.serialized) struct MembershipEndToEndTests {
     private static let serveArguments = ["--segment-bytes", "16777216"]
@@ -15,7 +17,7 @@ import Testing
         try real.cluster.join(
             index, through: [real.cluster.endpoints[other]], replacing: replacing)
         let id = real.cluster.layout.members[index].id
-        try await until("node \(id) votes, and the change is over") {
+        try await waitUntil("node \(id) votes, and the change is over") {
             let members = try await real.client.members(first: other)
             return members.member(id)?.role == "voter" && !members.isJoint
         }
@@ -29,7 +31,7 @@ import Testing
                 acknowledged.append(try await real.store("before \(number)", through: number % 3))
             }
             try await join(3, real, through: 1)
-            try await until("node 4 knows that it votes") {
+            try await waitUntil("node 4 knows that it votes") {
                 try await real.client.status(of: 3).membership == "voter"
             }
             for number in 0..<20 {
@@ -91,7 +93,7 @@ import Testing
             try await real.untilServing([0, 1, 2])
             for index in 0...2 { acknowledged.append(try await real.store("after \(index)", through: index)) }
             for index in 1...2 {
-                try await until("node \(index + 1) knows where both are") {
+                try await waitUntil("node \(index + 1) knows where both are") {
                     let members = try await real.client.members(first: index).members
                     return members.dropFirst().map(\.address) == ports.map { "127.0.0.1:\($0)" }
                 }
@@ -102,7 +104,7 @@ import Testing
             moved[0].send(15)
             #expect(await moved[0].exited(within: .seconds(20)) == .code(0))
             moved[0] = try start(1, [])
-            try await until("one of the two moved nodes is the leader") {
+            try await waitUntil("one of the two moved nodes is the leader") {
                 do {
                     return [2, 3].contains(try await real.client.status(of: 1).leaderID)
                 } catch {
@@ -125,7 +127,7 @@ import Testing
             let leader = try await real.leader()
             let wiped = (leader + 1) % 3
             let member = real.cluster.layout.members[wiped]
-            try await until("the leader has bound every directory") {
+            try await waitUntil("the leader has bound every directory") {
                 try await real.client.members(first: leader).members.allSatisfy { $0.incarnation != nil }
             }
             try await real.cluster.kill(wiped)
@@ -180,7 +182,7 @@ import Testing
                     "serve", "--exit-with-parent", "--data-dir", member.dataDirectory, "--port", "\(member.httpPort)",
                 ] + Self.serveArguments, outputPath: member.logPath)
             do {
-                try await until("the rebuilt node votes in place of the old one") {
+                try await waitUntil("the rebuilt node votes in place of the old one") {
                     let members = try await real.client.members(first: leader)
                     return members.member(4)?.role == "voter" && members.member(member.id) == nil
                 }
@@ -204,7 +206,7 @@ import Testing
             let moved = try await real.client.transferLeadership(
                 to: target, waitMilliseconds: 10_000, first: (leader + 2) % 3)
             #expect(moved.leaderID == target)
-            try await until("the named node leads") { try await real.leader() == Int(target) - 1 }
+            try await waitUntil("the named node leads") { try await real.leader() == Int(target) - 1 }
 
             for index in 0..<3 {
                 let unknown = await #expect(throws: ClientError.self) {
@@ -255,7 +257,7 @@ import Testing
             // age.
             let leader = try await real.leader()
             for index in 0..<3 where index != leader { try await real.cluster.kill(index) }
-            try await until("the staleness exceeds the bound") {
+            try await waitUntil("the staleness exceeds the bound") {
                 let reply = try await real.client.sendOnce(
                     ClientRequest(
                         method: "GET", target: "/api/v1/memories/\(memory.id)",

@@ -6,6 +6,8 @@ import Posix
 import ShimState
 import Testing
 
+import func TestSupport.waitUntil
+
 /// A real node's files under access by other programs, slow syncs, corruption and unusual paths.
 @Suite(.serialized) final class NodeFilesTests {
     private let directory: TemporaryDirectory
@@ -46,10 +48,12 @@ import Testing
         unlink(database + "-sums")
         try FileManager.default.createDirectory(atPath: database + "-sums", withIntermediateDirectories: false)
         try await node.client.writeLarge(0..<10)
-        try await until("it warns", seconds: 60) { node.process.text.contains("cannot write \(database)-sums") }
+        try await waitUntil("it warns", within: .seconds(60)) {
+            node.process.text.contains("cannot write \(database)-sums")
+        }
         try FileManager.default.removeItem(atPath: database + "-sums")
         try await node.client.writeLarge(10..<20)
-        try await until("the storage problem clears", seconds: 60) {
+        try await waitUntil("the storage problem clears", within: .seconds(60)) {
             try await node.client.storage()["problems"]?.arrayValue == []
         }
         try await node.client.expectLarge(0..<20)
@@ -67,7 +71,7 @@ import Testing
         ])
         try await node.client.writeLarge(0..<10)
         // If creating a spare segment hit the quota first, writes would be rejected before any of them could wait.
-        try await until("the spare segments exist", seconds: 60) {
+        try await waitUntil("the spare segments exist", within: .seconds(60)) {
             let spares = try await node.client.storage()["parts"]?["spares"]
             guard let bytes = spares?["bytes"]?.integerValue, let budget = spares?["budget_bytes"]?.integerValue else {
                 return false
@@ -82,14 +86,16 @@ import Testing
             while count < 100, try await client.putLarge(count).status == 200 { count += 1 }
             return count
         }
-        try await until("apply waits", seconds: 60) {
+        try await waitUntil("apply waits", within: .seconds(60)) {
             let problems = try await node.client.storage()["problems"]?.text ?? ""
             return problems.contains("are waiting for disk space") && problems.contains("nearly full")
         }
         faults = disk_shim_faults()
         try #require(disk_shim_faults_write(state, &faults) == 0)
         try await node.client.expectLarge(0..<(try await writer.value))
-        try await until("a write is accepted", seconds: 60) { try await node.client.putLarge(0).status == 200 }
+        try await waitUntil("a write is accepted", within: .seconds(60)) {
+            try await node.client.putLarge(0).status == 200
+        }
         await node.stop()
     }
 
@@ -106,7 +112,7 @@ import Testing
         }
         defer { writer.cancel() }
         var stuck: [UInt64] = []
-        try await until("apply hangs in a checkpoint", seconds: 60) {
+        try await waitUntil("apply hangs in a checkpoint", within: .seconds(60)) {
             let status = try await node.client.status(of: 0)
             if status.commitIndex > status.appliedIndex { stuck.append(status.appliedIndex) }
             return stuck.count { $0 == status.appliedIndex } > 5
@@ -121,7 +127,7 @@ import Testing
             let away = (try await real.leader() + 1) % 3
             try await real.client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
-            try await until("the leader notices that the node is down") {
+            try await waitUntil("the leader notices that the node is down") {
                 try await real.client.status(of: try await real.leader()).peers.contains {
                     $0.lastContactMilliseconds ?? 0 > 700
                 }
@@ -140,7 +146,7 @@ import Testing
             let log = try Storage.text(member.logPath)
             #expect(log.contains("page \(offset / 4_096 + 1) at byte \(offset / 4_096 * 4_096) in \(path)"), "\(log)")
             try await real.untilServing([away])
-            try await until("the node catches up from the third node") {
+            try await waitUntil("the node catches up from the third node") {
                 try await real.client.status(of: away).appliedIndex > 30
             }
         }

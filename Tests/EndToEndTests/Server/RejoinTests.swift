@@ -3,6 +3,8 @@ import ClusterTools
 import Foundation
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Nodes that return after data loss, with a directory from a previous cluster, from a refused start or with a corrupt
 /// page.
 @Suite(.serialized) struct RejoinTests {
@@ -24,7 +26,7 @@ import Testing
     /// Waits until the nodes have applied the entry that gives their cluster its identity and its feature level.
     private func waitForIdentity(_ nodes: ClosedRange<Int>, _ fixture: ProcessFixture) async throws {
         for node in nodes {
-            try await until("an identity") { try await fixture.client(node).members().identity != nil }
+            try await waitUntil("an identity") { try await fixture.client(node).members().identity != nil }
             try await fixture.store(through: node)
         }
     }
@@ -47,7 +49,7 @@ import Testing
 
             // The restored node is down, so this node starts. It exits as soon as the restored node responds.
             let early = try fixture.serve(2, "--join \(fixture.http(0))")
-            try await until("a start") { early.text.contains("ready") }
+            try await waitUntil("a start") { early.text.contains("ready") }
             try fixture.serve(0)
             await expectExit(early, code: 78, saying: "leads to another cluster")
             let late = try fixture.serve(3, "--join \(fixture.http(4)),\(fixture.http(0))")
@@ -68,7 +70,7 @@ import Testing
             let restore = try fixture.mneme("restore --from n1 --data-dir n0 --segment-bytes 9437184")
             await expectExit(restore, code: 0, saying: "1 memories")
             let previous = try fixture.serve(1, "--api-key-file key")
-            try await until("a start") { previous.text.contains("ready") }
+            try await waitUntil("a start") { previous.text.contains("ready") }
             let restored = try fixture.serve(0, "--api-key-file key --join \(fixture.http(1))")
             await expectExit(restored, code: 78, saying: "start this node without --join")
         }
@@ -102,7 +104,7 @@ import Testing
                     node, "--join \(fixture.http(0)) --raft-port \(fixture.raftPort(node)) --node-id \(id)")
                 try await fixture.store(through: node)
             }
-            try await until("three voters") {
+            try await waitUntil("three voters") {
                 try await fixture.client(0).members().members.filter { $0.role == "voter" }.map(\.id) == [1, 5, 6]
             }
         }
@@ -117,7 +119,7 @@ import Testing
             await expectExit(try fixture.serve(3, bootstrapFlags(3, fixture)), code: 78, saying: "empty this one")
             try fixture.serve(3, "--join \(fixture.http(1)) --raft-port \(fixture.raftPort(3)) --replaces 3")
             try await fixture.store(through: 3)
-            try await until("the replacement") {
+            try await waitUntil("the replacement") {
                 try await fixture.client(1).members().members.map(\.id) == [1, 2, 4]
             }
         }

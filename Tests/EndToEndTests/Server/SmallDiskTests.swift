@@ -3,6 +3,8 @@ import ClusterTools
 import Foundation
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Real nodes on small file systems stay within their storage budget. Work that does not fit is reported and done
 /// later.
 @Suite(.serialized, .enabled(if: SmallDisk.isPossible, SmallDisk.reason)) struct SmallDiskTests {
@@ -14,20 +16,22 @@ import Testing
             try await client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
             // Until then, the leader would keep sending it a snapshot, and retain the log for that transfer.
-            try await until("the node has been silent for six election timeouts", seconds: 60) {
+            try await waitUntil("the node has been silent for six election timeouts", within: .seconds(60)) {
                 let members = try await client.members(first: leader).members
                 return members.first { $0.id == away + 1 }?.lastContactMilliseconds ?? 0 >= 3_000
             }
             try await client.writeLarge(1..<400, to: leader)
             // The data takes 24 MiB, and the log with its spare segments takes 12 to 16 MiB.
-            try await until("checkpoints have released the rest", seconds: 60) {
+            try await waitUntil("checkpoints have released the rest", within: .seconds(60)) {
                 try await client.writeLarge(0..<5, to: leader)
                 return try disks.allSatisfy { try $0.usedMebibytes() <= 50 }
             }
             for index in 0..<3 { try disks[index].resize(mebibytes: index == away ? 40 : 60) }
             _ = try real.cluster.start(away)
             func untilShown(_ words: String, _ kind: String, on index: Int) async throws {
-                try await until(words, seconds: 60) { try Storage.text(members[index].logPath).contains(words) }
+                try await waitUntil(words, within: .seconds(60)) {
+                    try Storage.text(members[index].logPath).contains(words)
+                }
                 let metrics = try await client.fetched("/metrics", from: index).bodyText
                 #expect(metrics.contains("mneme_storage_problem{node=\"\(index + 1)\",kind=\"\(kind)\"} 1"))
                 let status = try await MnemeProcess.run(
@@ -41,11 +45,13 @@ import Testing
             for index in 0..<3 where index != away { try disks[index].resize(mebibytes: 90) }
             try await untilShown("a snapshot was rejected", "snapshot_in", on: away)
             try disks[away].resize(mebibytes: 90)
-            try await until("it is installed", seconds: 60) { try await client.status(of: away).appliedIndex > 420 }
+            try await waitUntil("it is installed", within: .seconds(60)) {
+                try await client.status(of: away).appliedIndex > 420
+            }
             try await client.expectLarge(390..<400, from: away)
             // A node checks its free space once a second.
             for index in 0..<3 {
-                try await until("node \(index + 1) has no problem left", seconds: 60) {
+                try await waitUntil("node \(index + 1) has no problem left", within: .seconds(60)) {
                     try await client.storage(of: index)["problems"]?.arrayValue == []
                 }
             }
@@ -88,7 +94,9 @@ import Testing
             node = try await SingleNode.start(data: disk.path, output: outputs + "/second.log", words)
             try await node.client.expectLarge(0..<count)
             try FileManager.default.removeItem(atPath: disk.path + "/ballast")
-            try await until("a write is accepted", seconds: 60) { try await node.client.putLarge(count).status == 200 }
+            try await waitUntil("a write is accepted", within: .seconds(60)) {
+                try await node.client.putLarge(count).status == 200
+            }
             await node.stop()
         }
     }
@@ -103,7 +111,7 @@ import Testing
             let leader = try await real.leader()
             try await real.cluster.kill(leader)
             for index in 0..<3 where index != leader {
-                try await until("a read is answered", seconds: 60) {
+                try await waitUntil("a read is answered", within: .seconds(60)) {
                     try await real.client.fetched("/cluster/v1/registers/r2", from: index).status == 200
                 }
             }
@@ -133,7 +141,7 @@ import Testing
             #expect(
                 try FileManager.default.contentsOfDirectory(atPath: disks[index].path).sorted() == ["damaged-1", "log"])
             let node = try await SingleNode.start(data: member.dataDirectory, output: member.directory + "/new.log")
-            try await until("the new node votes") {
+            try await waitUntil("the new node votes") {
                 try await real.client.members(first: leader).member(4)?.role == "voter"
             }
             try await node.client.expectLarge(0..<3)

@@ -5,6 +5,8 @@ import JSON
 import Posix
 import Testing
 
+import func TestSupport.waitUntil
+
 /// Helpers for the tests of small disks and node files.
 enum Storage {
     /// Each entry is compressed separately, so reusing the same random bytes saves no space.
@@ -31,7 +33,7 @@ extension MemoryClient {
     /// Writes registers of 60 KB. Retries through elections, but fails if a write is rejected for lack of disk space.
     nonisolated func writeLarge(_ numbers: Range<Int>, keyCount: Int = .max, to index: Int = 0) async throws {
         for number in numbers {
-            try await until("register \(number) is written", seconds: 60) {
+            try await waitUntil("register \(number) is written", within: .seconds(60)) {
                 let reply = try await putLarge(number, key: number % keyCount, to: index)
                 try #require(!reply.bodyText.contains("nearly full"), "\(number): \(reply.bodyText)")
                 return reply.status == 200

@@ -2,6 +2,7 @@ import Foundation
 import HTTPServer
 import JSON
 import Synchronization
+import Testing
 
 @testable import Operations
 @testable import TestSupport
@@ -67,7 +68,7 @@ final class StandInEndpoint: Sendable {
             $0.append((inputs, request.headers["authorization"], request.path, request.headers["user-agent"]))
         }
         // Cancellation ends the wait.
-        try? await waitUntil("the stand-in responds again") { !self.behavior.withLock { $0.hangs } }
+        _ = try? await waitUntil("the stand-in responds again") { !self.behavior.withLock { $0.hangs } }
         let behavior = self.behavior.withLock { $0 }
         let isBase64 = body?["encoding_format"] == "base64"
         if let fixed = behavior.fixed ?? behavior.fault(inputs) { return fixed }
