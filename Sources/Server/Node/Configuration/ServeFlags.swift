@@ -150,7 +150,9 @@ public struct ServeFlags: Sendable {
             throw Problem("--discover needs a --peer for each node, this one included, and takes no --advertise")
         }
         var flags = self
-        for member in try members() ?? [] where member.address != address { flags.discoveredPeers[NodeID(member.id)] = member.address }
+        for member in try members() ?? [] where member.address != address {
+            flags.discoveredPeers[NodeID(member.id)] = member.address
+        }
         (flags.nodeID, flags.peers, flags.advertise) = (nil, [], "\(address)")
         return flags
     }

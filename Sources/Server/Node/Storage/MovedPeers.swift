@@ -26,7 +26,8 @@ struct MovedPeers: Hashable {
                 ["at", "left"].contains(words[1])
             else {
                 throw DataDirectory.Problem(
-                    description: "\(disk.path)/\(Self.fileName) is damaged. Write each peer on a line, as: ID at HOST:PORT")
+                    description:
+                        "\(disk.path)/\(Self.fileName) is damaged. Write each peer on a line, as: ID at HOST:PORT")
             }
             addresses[NodeID(id)] = words[1] == "at" ? .at(first) : .left(listed)
         }
@@ -45,7 +46,8 @@ struct MovedPeers: Hashable {
     var warnings: [String] {
         addresses.sorted { $0.key < $1.key }.compactMap { node, moved in
             guard case .left = moved else { return nil }
-            return "this node has moved with its peers, and dials node \(node.rawValue) only once it learns a new address. "
+            return
+                "this node has moved with its peers, and dials node \(node.rawValue) only once it learns a new address. "
                 + "If that node has not moved, add --peer \(node.rawValue)=HOST:PORT"
         }
     }
