@@ -61,7 +61,14 @@ enum BackupCommands {
     /// Returns nil for a key that may read only some namespaces, whose snapshots must not displace whole ones.
     private static func identity(of store: StoreClient) async throws -> String? {
         do {
-            return try await store.get("/cluster/v1/status")[identityField]?.stringValue
+            // A new database gets its identity just after it begins to serve.
+            for _ in 0..<20 {
+                if let identity = try await store.get("/cluster/v1/status")[identityField]?.stringValue {
+                    return identity
+                }
+                try await Task.sleep(for: .milliseconds(50))
+            }
+            return nil
         } catch let refused as ClientError where refused.status == 403 || refused.status == 404 {
             return nil
         }
