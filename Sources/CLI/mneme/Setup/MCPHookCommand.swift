@@ -1,6 +1,7 @@
 // The command that a client's lifecycle hooks run.
 
 import ArgumentParser
+import Client
 import ClusterTools
 import Foundation
 import JSON
@@ -40,8 +41,9 @@ extension MCPCommand {
                 try await handle(JSONValue.parse(Array(FileHandle.standardInput.readToEnd() ?? Data())))
             } catch {
                 Console.error(block: "mneme: the hook did nothing: \(error)")
-                Self.reportFailure.withLock { $0.take() }?(
-                    String("\(error)".replacing(":\n  ", with: ": ").prefix { $0 != "\n" }))
+                let status = (error as? ClientError)?.status.map { " (HTTP status \($0))" } ?? ""
+                let cause = "\(error)".replacing(":\n  ", with: ": ").prefix { $0 != "\n" }
+                Self.reportFailure.withLock { $0.take() }?(cause + status)
             }
         }
 
