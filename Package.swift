@@ -173,7 +173,10 @@ let commandLine: [Target] = [
         path: "Sources/CLI/ClusterTools"),
     .target(
         name: "PersonalNode",
-        dependencies: ["Client", "ClusterTools", "HTTPServer", "JSON", "Posix", "WebConsole", nioPosix],
+        dependencies: [
+            "Client", "ClusterTools", "HTTPServer", "JSON", "MnemeCrypto", "Posix", "TextFormats", "WebConsole",
+            nioPosix,
+        ],
         path: "Sources/CLI/PersonalNode"),
     .target(
         name: "Import",

@@ -27,8 +27,10 @@ import Testing
     }
 
     private func expectTexts(fromPython expression: String, _ inputs: [String]) {
-        let script =
-            "import json, sys, urllib.parse\nfor a in sys.argv[1:]: sys.stdout.buffer.write((\(expression)).encode() + b'\\0')"
+        let script = """
+            import json, sys, urllib.parse
+            for a in sys.argv[1:]: sys.stdout.buffer.write((\(expression)).encode() + b'\\0')
+            """
         expectTexts(from: "python3", ["-X", "utf8", "-c", script] + inputs)
     }
 

@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import Harness
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Exit codes of real processes whose output is full, closed or unread, and of a node running as PID 1.
 @Suite(.serialized) struct ExitCodeTests {

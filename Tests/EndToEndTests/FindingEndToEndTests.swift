@@ -1,7 +1,6 @@
 import Foundation
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// What the commands that find memories send to a node, and what they print.
 @Suite struct FindingEndToEndTests {

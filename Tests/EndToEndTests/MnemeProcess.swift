@@ -1,9 +1,8 @@
 import ClusterTools
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// A running `mneme` whose output is appended to a file. The fixtures of these tests are built on it.
 struct MnemeProcess {

@@ -1,7 +1,6 @@
 import Foundation
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Recall by meaning with the real default models, which are installed while the node runs.
 @Suite struct ModelEndToEndTests {

@@ -3,9 +3,8 @@ import ClusterTools
 import Drills
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// A cluster of real `mneme` processes. They are stopped and their files removed even if the test fails.
 struct RealCluster {

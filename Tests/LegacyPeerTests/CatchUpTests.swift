@@ -1,7 +1,6 @@
 import JSON
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 @testable import LegacyPeer
 

@@ -1,8 +1,7 @@
 import Foundation
 import JSON
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 @testable import LegacyPeer
 

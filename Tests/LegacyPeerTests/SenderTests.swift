@@ -1,8 +1,7 @@
 import JSON
 import Synchronization
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 @testable import LegacyPeer
 

@@ -8,10 +8,6 @@ import Testing
     private typealias Flags = StoreConnection.Flags
 
     private static let work = "http://a:1,http://b:1"
-    /// What a child of a command that used the connection `work` inherits.
-    private static let inherited = [
-        "MNEME_ENDPOINTS": work, "MNEME_CONNECTION": "work", "MNEME_API_KEY": "saved", "MNEME_CERTS": "/work",
-    ]
 
     private func store(
         _ flags: Flags = Flags(), _ environment: [String: String] = [:], default name: String? = "work"
@@ -56,19 +52,23 @@ import Testing
     }
 
     @Test func `a child sends an inherited key only to the endpoints of its connection`() throws {
-        #expect(try store().environment.compactMapValues(\.self) == Self.inherited)
+        let inherited = try store().environment.compactMapValues(\.self)
+        #expect(inherited["MNEME_CONNECTION"] == "work")
         let cases: [(Flags, [String: String], String)] = [
             (Flags(), [:], "- \(Self.work) /work saved -"),
             (Flags(endpoints: "b:1"), [:], "- b:1 /work saved -"),
-            (Flags(endpoints: "other:1"), [:], "- other:1 - - -"),
-            (Flags(endpoints: "b:1,other:1"), [:], "- b:1,other:1 - - -"),
-            (Flags(), ["MNEME_ENDPOINTS": "other:1"], "- other:1 - - -"),
-            (Flags(endpoints: "other:1"), ["MNEME_API_KEY": "own"], "- other:1 - own -"),
+            (Flags(endpoints: "other:1"), [:], "- other:1 /work - -"),
+            (Flags(endpoints: "b:1,other:1"), [:], "- b:1,other:1 /work - -"),
+            (Flags(), ["MNEME_ENDPOINTS": "other:1"], "- other:1 /work - -"),
+            (Flags(), ["MNEME_ENDPOINTS": "", "MNEME_CONNECTION": "open"], "open c:1 /work - -"),
+            (Flags(endpoints: "other:1"), ["MNEME_API_KEY": "own"], "- other:1 /work own -"),
             (Flags(connection: "open"), [:], "open c:1 - - -"),
         ]
         for (flags, changes, expected) in cases {
-            #expect(text(try store(flags, Self.inherited.merging(changes) { $1 })) == expected)
+            #expect(text(try store(flags, inherited.merging(changes) { $1 })) == expected)
         }
+        let typed = ["MNEME_CONNECTION": "work", "MNEME_API_KEY": "saved"]
+        #expect(try store(Flags(endpoints: "other:1"), typed).apiKey == "saved")
     }
 
     @Test func `a printed command names the store, and no key`() throws {

@@ -7,7 +7,7 @@ import JSON
 import Posix
 
 /// What a client needs to reach one cluster.
-public struct SavedConnection: Sendable {
+public struct SavedConnection: Equatable, Sendable {
     public static let endpointsVariable = "MNEME_ENDPOINTS"
 
     public var endpoints: String

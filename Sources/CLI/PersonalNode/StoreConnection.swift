@@ -2,7 +2,9 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import MnemeCrypto
 import Posix
+import TextFormats
 
 /// The store of a command, and what the command may send to it.
 ///
@@ -29,6 +31,9 @@ public struct StoreConnection: Equatable, Sendable {
         }
     }
 
+    /// Tells a child that its key is a saved one: it has the start of the key's hash, and the endpoints of its connection.
+    static let scopeVariable = "MNEME_SAVED_FOR"
+
     /// A saved connection or `personal`. It is nil if endpoints were given, or there is no default.
     public private(set) var name: String?
     /// The default connection, if the command named no store.
@@ -39,7 +44,7 @@ public struct StoreConnection: Equatable, Sendable {
     public private(set) var apiKey: String?
     public private(set) var apiKeyFile: String?
     public private(set) var lease: String?
-    private var savedCertificates: String?
+    private var saved: SavedConnection?
 
     public static let personal = StoreConnection(name: SavedConnections.personal)
 
@@ -56,13 +61,10 @@ public struct StoreConnection: Equatable, Sendable {
         certificates = value(ClientTrust.variable)
         apiKey = environment[ClientOptions.keyVariable]
         apiKeyFile = value(ClientOptions.keyFileVariable)
-        let inheritedName = value(SavedConnections.variable)
         if flags.connection != nil || endpoints == nil {
-            try choose(flags.connection ?? inheritedName, among: try readSaved(), environment)
-        } else if let inheritedName {
-            // A parent cannot have taken a key from a file that is unreadable.
-            if let saved = try? readSaved().byName[inheritedName] { dropCredentials(of: saved) }
+            try choose(flags.connection ?? value(SavedConnections.variable), among: try readSaved(), environment)
         }
+        if let scope = value(Self.scopeVariable), isKeyOutside(scope) { apiKey = saved?.apiKey }
         if apiKey?.allSatisfy(\.isWhitespace) == false || flags.apiKey != nil { apiKeyFile = nil }
         apiKey = flags.apiKey ?? (apiKeyFile == nil ? apiKey : nil)
         certificates = flags.certificates ?? certificates
@@ -81,7 +83,7 @@ public struct StoreConnection: Equatable, Sendable {
             followedDefault = connections.defaultName ?? SavedConnections.personal
         }
         guard let wanted = connections.resolving(named) else { return }
-        let saved = try connections.connection(named: wanted)
+        saved = try connections.connection(named: wanted)
         // The key and the certificates in the environment belong to the endpoints in it.
         let keepsOwn = endpoints == nil
         let keyFile = keepsOwn ? apiKeyFile : nil
@@ -95,18 +97,20 @@ public struct StoreConnection: Equatable, Sendable {
         }
         name = wanted
         endpoints = saved?.endpoints
-        savedCertificates = saved?.certificates
         certificates = (keepsOwn ? certificates : nil) ?? saved?.certificates
         apiKey = (keepsOwn && apiKey != "" ? apiKey : nil) ?? (keyFile == nil ? saved?.apiKey : nil)
         apiKeyFile = keyFile
     }
 
-    /// Drops what a parent process passed on from a saved connection, unless the endpoints are among that connection's.
-    private mutating func dropCredentials(of saved: SavedConnection) {
-        let given = Endpoint.addresses(in: endpoints ?? "")
-        guard !given.isSubset(of: Endpoint.addresses(in: saved.endpoints)) else { return }
-        if apiKey != nil, apiKey == saved.apiKey { apiKey = nil }
-        if certificates == saved.certificates { certificates = nil }
+    /// Whether the key is one that a parent process took from a saved connection with other endpoints.
+    private func isKeyOutside(_ scope: String) -> Bool {
+        guard let prefix = apiKey.map(Self.scopePrefix), scope.hasPrefix(prefix) else { return false }
+        let allowed = Endpoint.addresses(in: String(scope.dropFirst(prefix.count)))
+        return !Endpoint.addresses(in: endpoints ?? "").isSubset(of: allowed)
+    }
+
+    private static func scopePrefix(of key: String) -> String {
+        hexadecimal(SHA256Digest.of(Array(key.utf8)).prefix(8)) + " "
     }
 
     /// Returns the same store with another key.
@@ -147,6 +151,9 @@ public struct StoreConnection: Equatable, Sendable {
             ClientOptions.leaseVariable: lease,
         ]
         if let name { variables[SavedConnections.variable] = name }
+        if let saved, let apiKey, apiKey == saved.apiKey {
+            variables[Self.scopeVariable] = Self.scopePrefix(of: apiKey) + saved.endpoints
+        }
         return variables
     }
 
@@ -154,7 +161,7 @@ public struct StoreConnection: Equatable, Sendable {
     public var arguments: [String] {
         let store = name.map { ["--connection", $0] } ?? endpoints.map { ["--endpoints", $0] } ?? []
         return store
-            + (absoluteCertificates.flatMap { certificates == savedCertificates ? nil : ["--certs", $0] } ?? [])
+            + (absoluteCertificates.flatMap { certificates == saved?.certificates ? nil : ["--certs", $0] } ?? [])
     }
 
     /// Returns a command of `mneme` for this store that is safe to paste. It never has a secret.

@@ -50,7 +50,8 @@ struct ProjectRegistry {
             guard let refusal = error.lastingRefusal, request.finalRefusals.contains(refusal) else { throw error }
             return (refusal == .fullDisk ? 507 : 503, .null)
         }
-        let (response, status) = (answer.response, answer.response.status)
+        let response = answer.response
+        let status = response.status
         guard status < 500, status != 401, status != 429 else {
             throw ClientError.refused(
                 endpoint: answer.endpoint, status: status, message: ErrorText.message(of: response))

@@ -272,9 +272,8 @@ public struct ProjectResolver: Sendable {
     private func split(
         _ entry: Entry, for checkout: Checkout, _ identity: ProjectIdentity, _ intent: Intent
     ) async throws -> Choice? {
-        let (name, move) = (
-            entry.name, ProjectMove(MemoryClient(endpoints: registry.store.endpoints, options: options))
-        )
+        let name = entry.name
+        let move = ProjectMove(MemoryClient(endpoints: registry.store.endpoints, options: options))
         let namespace = name + "/" + identity.qualifier
         let reason = "another project has the name \(name), and the earlier memories there can belong to either"
         if try await registry.isGoverned(name) {

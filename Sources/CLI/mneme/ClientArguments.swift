@@ -86,7 +86,7 @@ struct ClientArguments: ParsableArguments {
 }
 
 extension StoreConnection {
-    /// The connection of a command that uses no saved one: the given nodes, those of the environment, or the default address.
+    /// For a command that uses no saved connection: the given nodes, those of the environment, or the default address.
     init(nodes: String?, certificates: String? = nil) throws(ToolError) {
         let inherited = ProcessInfo.processInfo.environment[SavedConnection.endpointsVariable] ?? ""
         let endpoints = nodes ?? (inherited.isEmpty ? Endpoint.default.description : inherited)

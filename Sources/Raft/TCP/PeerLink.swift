@@ -131,15 +131,13 @@ final class PeerLink {
             SocketOptions.dialling(ClientBootstrap(group: loop), options: options)
         }
         dialled.assumeIsolated().whenComplete { result in
+            guard self.generation == mine, case .dialling = self.phase else {
+                if case .success(let channel) = result { channel.close(promise: nil) }
+                return
+            }
             switch result {
-            case .success(let channel):
-                guard self.generation == mine, case .dialling = self.phase else {
-                    channel.close(promise: nil)
-                    return
-                }
-                self.greet(channel)
+            case .success(let channel): self.greet(channel)
             case .failure(let error):
-                guard self.generation == mine, case .dialling = self.phase else { return }
                 self.problem = ConnectFailure.text(for: error)
                 self.isUnanswered = true
                 self.closed(generation: mine)

@@ -58,6 +58,7 @@ struct NodeRuntime {
         self.logger = logger
         gossip = Self.makeGossipDriver(
             configuration, disk: directory.logDisk, loop: clientLoops.next(), logger: logger)
+        for warning in directory.movedPeers.warnings { logger.warning("\(warning)") }
         let loop = raftLoops.next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()

@@ -71,8 +71,7 @@ public final class NodeServer: Sendable {
             store.close()
             return .refused(StopReason.removedText)
         }
-        let notes = try directory.reconcile(configuration, replicated: replicated)
-        for note in notes + directory.movedPeers.warnings { logger.warning("\(note)") }
+        for note in try directory.reconcile(configuration, replicated: replicated) { logger.warning("\(note)") }
         // Open the log only now, so that a crash at any point never leaves a log without a bootstrap record.
         let logDisk = ObservedDisk(directory.logDisk, syncs: directory.logSyncs)
         let started = try NodeRecovery.open(

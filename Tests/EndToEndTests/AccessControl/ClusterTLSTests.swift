@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import JSON
 import TestCertificates
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Certificate operations on a cluster: creation, rollout, renewal, damaged files and joining.
 @Suite(.serialized, .timeLimit(.minutes(3))) struct ClusterTLSTests {

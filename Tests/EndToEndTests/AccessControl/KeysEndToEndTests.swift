@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Fixture helpers for `KeysEndToEndTests`.
 extension ProcessFixture {

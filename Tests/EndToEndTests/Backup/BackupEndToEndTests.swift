@@ -4,9 +4,8 @@ import Drills
 import Foundation
 import JSON
 import Synchronization
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Backups of real nodes, restored into real nodes.
 @Suite(.serialized) struct BackupEndToEndTests {

@@ -3,9 +3,8 @@ import ClusterTools
 import Drills
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// `mneme restore` with real nodes. The new cluster has all the data and cannot be mistaken for the old one, and the
 /// source is unchanged.

@@ -1,9 +1,8 @@
 import Client
 import Foundation
 import Raft
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// `mneme erase` on three real nodes, one of which is down at the time.
 @Suite struct ErasureEndToEndTests {

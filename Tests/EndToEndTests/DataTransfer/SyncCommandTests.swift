@@ -4,9 +4,8 @@ import Foundation
 import JSON
 import Posix
 import TestCertificates
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 @testable import Import
 @testable import LegacyPeer

@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Each of v0.6.3's ten kinds of change is pushed to a v0.6.3 node in that release's format.
 @Suite(.serialized) struct ChangeKindsFederationTests {

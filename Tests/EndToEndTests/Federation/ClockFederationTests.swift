@@ -5,9 +5,8 @@ import JSON
 import LegacyPeer
 import Posix
 import ShimState
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Federated stores that write the same titles while their clocks are an hour apart.
 @Suite(.serialized) struct ClockFederationTests {

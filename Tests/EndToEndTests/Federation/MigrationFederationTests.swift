@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 @testable import Import
 

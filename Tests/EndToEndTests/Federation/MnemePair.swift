@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import JSON
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Two single Mneme nodes that name each other as peers, each with a directory and a port that survive a restart.
 final class MnemePair {

@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Two federated Mneme stores lose nothing when titles are reused, and keep memories that a client re-imports.
 @Suite(.serialized) struct MnemePairFederationTests {

@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Peers that were unreachable receive every change soon after they return, also across a change of leader.
 @Suite(.serialized) struct OutageFederationTests {

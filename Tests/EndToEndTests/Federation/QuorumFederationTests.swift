@@ -3,9 +3,8 @@ import ClusterTools
 import JSON
 import LegacyPeer
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Write responses while peers are up, slow, down or hanging. They must match v0.6.3 and must never be slower.
 @Suite(.serialized) struct QuorumFederationTests {

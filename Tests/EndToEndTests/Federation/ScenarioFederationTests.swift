@@ -4,9 +4,8 @@ import Foundation
 import JSON
 import LegacyPeer
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// The scenarios in which v0.6.3 diverges or loses acknowledged writes, run with one Mneme node in the mesh.
 ///

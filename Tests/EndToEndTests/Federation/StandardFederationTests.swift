@@ -1,9 +1,8 @@
 import Client
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// The later change of a standard wins, in whatever order the changes arrive.
 @Suite(.serialized) struct StandardFederationTests {

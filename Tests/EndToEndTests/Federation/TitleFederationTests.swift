@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Reusing, renaming and swapping titles with a v0.6.3 peer, which merges by title and keeps no tombstones.
 @Suite(.serialized) struct TitleFederationTests {

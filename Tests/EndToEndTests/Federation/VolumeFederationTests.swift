@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyPeer
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Federation with many rows, large rows, rows with equal timestamps, and rows that a peer rejects.
 @Suite(.serialized) struct VolumeFederationTests {

@@ -5,9 +5,8 @@ import Harness
 import JSON
 import PersonalNode
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 @testable import Import
 

@@ -1,8 +1,7 @@
 import Client
 import ClusterTools
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Leases through the Swift client, on three real nodes.
 struct LeaseEndToEndTests {

@@ -1,9 +1,8 @@
 import Client
 import ClusterTools
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// A watch on real nodes, across the loss of its node and a restore.
 @Suite(.timeLimit(.minutes(2))) struct WatchEndToEndTests {

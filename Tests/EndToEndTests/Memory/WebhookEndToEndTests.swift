@@ -4,9 +4,8 @@ import Drills
 import Foundation
 import JSON
 import Synchronization
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Webhook deliveries from real processes to a real listener while the delivering leader is killed.
 @Suite(.serialized) struct WebhookEndToEndTests {

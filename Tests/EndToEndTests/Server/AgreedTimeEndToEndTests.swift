@@ -4,9 +4,8 @@ import Foundation
 import JSON
 import Posix
 import ShimState
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Expiry on a single node that is stopped, suspended and restarted under clocks that the test controls.
 @Suite struct AgreedTimeEndToEndTests {

@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import Drills
 import Foundation
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Three real processes, a real network and a real disk.
 @Suite(.serialized) struct ClusterEndToEndTests {

@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Real clusters that share the default name and contact each other by mistake, and advertised addresses that differ
 /// from the listen address.

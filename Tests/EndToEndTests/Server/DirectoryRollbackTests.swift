@@ -3,9 +3,8 @@ import ClusterTools
 import Drills
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Real nodes whose data directories are rolled back to older copies. A node that is behind the state its peers have
 /// seen must exit with an explanation, so that no acknowledged write is lost silently.

@@ -2,9 +2,8 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Nodes that work out how to start, and the manual's recipes for recovery.
 @Suite(.serialized) struct DiscoveryTests {

@@ -1,9 +1,8 @@
 import Client
 import ClusterTools
 import Foundation
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// A node reports a lack of disk space when, and only when, that is the cause.
 @Suite(.serialized) struct DiskSpaceErrorTests {

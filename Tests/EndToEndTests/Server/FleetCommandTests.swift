@@ -1,8 +1,7 @@
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Runs the commands of docs/operations/fleet.md against real nodes.
 @Suite(.serialized) struct FleetCommandTests {

@@ -3,9 +3,8 @@ import ClusterTools
 import Drills
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// A small tmpfs that tests can fill. Mounting requires root, so tests check `isPossible` first.
 struct SmallDisk {

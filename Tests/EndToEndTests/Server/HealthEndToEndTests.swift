@@ -3,9 +3,8 @@ import Foundation
 import JSON
 import Posix
 import TestCertificates
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// The probes, and what the nodes and commands say about failed members.
 @Suite(.serialized, .timeLimit(.minutes(3))) struct HealthEndToEndTests {

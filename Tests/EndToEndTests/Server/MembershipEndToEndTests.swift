@@ -3,9 +3,8 @@ import ClusterTools
 import Drills
 import Foundation
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Membership changes in running clusters of real processes.
 @Suite(.serialized) struct MembershipEndToEndTests {

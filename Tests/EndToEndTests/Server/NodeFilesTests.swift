@@ -4,9 +4,8 @@ import ClusterTools
 import Foundation
 import Posix
 import ShimState
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// A real node's files under access by other programs, slow syncs, corruption and unusual paths.
 @Suite(.serialized) final class NodeFilesTests {

@@ -1,9 +1,8 @@
 import Client
 import ClusterTools
 import Foundation
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Nodes that return after data loss, with a directory from a previous cluster, from a refused start or with a corrupt
 /// page.

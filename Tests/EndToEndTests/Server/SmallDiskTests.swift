@@ -1,9 +1,8 @@
 import Client
 import ClusterTools
 import Foundation
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Real nodes on small file systems stay within their storage budget. Work that does not fit is reported and done
 /// later.

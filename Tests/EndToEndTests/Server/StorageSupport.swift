@@ -3,9 +3,8 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
+import TestSupport
 import Testing
-
-import func TestSupport.waitUntil
 
 /// Helpers for the tests of small disks and node files.
 enum Storage {

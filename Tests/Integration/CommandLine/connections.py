@@ -55,6 +55,10 @@ def a_child_keeps_the_saved_key_from_other_servers(sandbox: Sandbox) -> None:
         OtherServer.keys.clear()
         sandbox.attempt("lease", "run", "x", "--", sandbox.mneme, *command, f"--endpoints={other}")
         assert set(OtherServer.keys) == {None}, command
+    OtherServer.keys.clear()
+    script = f'"$0" connection remove work; "$0" list --endpoints={other}'
+    sandbox.attempt("lease", "run", "x", "--", "sh", "-c", script, sandbox.mneme)
+    assert set(OtherServer.keys) == {None}
 
 
 def printed_commands_erase_what_they_name(sandbox: Sandbox) -> None:

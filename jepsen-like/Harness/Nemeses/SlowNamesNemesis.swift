@@ -21,7 +21,9 @@ public struct SlowNamesNemesis: Nemesis {
         guard let mneme = bed.mneme, let shims = mneme.options.shims, running.count == mneme.nodes.count else {
             return nil
         }
-        let (dead, restarted, alive) = (running[0], running[1], Array(running.dropFirst()))
+        let dead = running[0]
+        let restarted = running[1]
+        let alive = Array(running.dropFirst())
         let otherMilliseconds = rng.pick([0, 1_200])
         let before = shims.delayedLookupCount
         try shims.setLookupDelay(of: dead, milliseconds: 5_000)

@@ -54,7 +54,8 @@ public struct ApprovalsWorkload: Workload {
 
     private static func requestStore(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
-        let (title, content) = (JSONValue.string("plan \(number)"), JSONValue.string("step \(number), for a minute"))
+        let title = JSONValue.string("plan \(number)")
+        let content = JSONValue.string("step \(number), for a minute")
         let body: JSONValue = [
             "title": title, "content": content, "namespace": "late",
             "ttl_secs": .integer(ttlSeconds),

@@ -99,11 +99,12 @@ public struct FreshnessDrill: Sendable {
         do throws(ToolError) {
             try cluster?.startAll()
             let endpoints = cluster?.endpoints ?? options.endpoints
-            let poller = ClusterPoller(endpoints: endpoints)
+            let client = MemoryClient(endpoints: endpoints, options: options.run.client)
+            let poller = ClusterPoller(client)
             let results = try await poller.wait(
                 for: "all nodes up with a leader", within: Self.startLimit, abort: { cluster?.unexpectedExits().first },
                 until: ClusterPoller.isHealthy)
-            if cluster == nil { try await Self.requireEmptyStore(at: endpoints) }
+            if cluster == nil { try await Self.requireEmptyStore(client) }
             if !options.printsJSON { console.line(introduction(results)) }
             let report = try await FreshnessRun(endpoints: endpoints, options: options.run).run { event in
                 switch event {
@@ -122,9 +123,8 @@ public struct FreshnessDrill: Sendable {
     }
 
     /// The drill deletes by pattern, and an earlier run's texts would look like faults.
-    private static func requireEmptyStore(at endpoints: [Endpoint]) async throws(ToolError) {
+    private static func requireEmptyStore(_ client: MemoryClient) async throws(ToolError) {
         let stats: JSONValue
-        let client = MemoryClient(endpoints: endpoints, options: ClientOptions())
         do { stats = try await client.document("GET", "/api/v1/stats") } catch { throw ToolError("\(error)") }
         guard stats["total"] == 0 else { throw ToolError("the cluster holds memories; the drill needs an empty one") }
     }

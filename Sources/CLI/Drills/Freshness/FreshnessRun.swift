@@ -18,6 +18,8 @@ public struct FreshnessRun: Sendable {
         /// The consistency level of the recalls. Levels weaker than linearizable are used to show that the run detects
         /// stale results.
         public var consistency: ReadLevel
+        /// They have the key for the nodes.
+        public var client = ClientOptions()
         public init(rounds: Int, clients: Int, seed: UInt64, consistency: ReadLevel = .linearizable) {
             self.rounds = rounds
             self.clients = clients
@@ -76,9 +78,10 @@ public struct FreshnessRun: Sendable {
     }
 
     private func makeConnection() -> FreshnessConnection {
-        FreshnessConnection(
-            client: MemoryClient(endpoints: endpoints, options: ClientOptions(agentID: "mneme-drill")),
-            consistency: options.consistency)
+        var client = options.client
+        client.agentID = "mneme-drill"
+        return FreshnessConnection(
+            client: MemoryClient(endpoints: endpoints, options: client), consistency: options.consistency)
     }
 
     /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster cannot run that command
@@ -86,8 +89,8 @@ public struct FreshnessRun: Sendable {
     /// include vectors.
     /// - Returns: Whether all nodes have an embedding model.
     private func waitUntilReady() async throws(ToolError) -> Bool {
-        let poller = ClusterPoller(endpoints: endpoints)
         let connection = makeConnection()
+        let poller = ClusterPoller(connection.client)
         let deadline = ContinuousClock.now + Self.readyLimit
         var embeds = true
         for index in endpoints.indices {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Client
 import Drills
+import PersonalNode
 
 /// `mneme drill freshness`: checks that a recall through one node immediately sees a write made through another.
 struct FreshnessDrillCommand: AsyncParsableCommand {
@@ -55,7 +56,9 @@ struct FreshnessDrillCommand: AsyncParsableCommand {
         var options = FreshnessDrill.Options(
             run: run, nodes: nodes, directory: directory, printsJSON: json, keepsDirectory: keep)
         if let against {
-            options.endpoints = try Endpoint.list(parsing: against)
+            let store = try StoreConnection(nodes: against)
+            options.endpoints = try store.nodes()
+            options.run.client = store.options()
             guard options.endpoints.count >= 2 else { throw ValidationError("--against needs at least two nodes") }
         }
         let code = await FreshnessDrill(options: options).run()
