@@ -49,8 +49,8 @@ def a_child_keeps_the_saved_key_from_other_servers(sandbox: Sandbox) -> None:
     node, other = start_node(sandbox), start_other_server()
     key = sandbox.run("keys", "create", "--agent=admin", "--may=admin", f"--endpoints={node.endpoint}")
     sandbox.run("connection", "add", "work", f"--endpoints={node.endpoint}", f"--api-key={key}", "--use")
-    for words in ([], [f"--endpoints={node.endpoint}"]):
-        sandbox.run("lease", "run", "x", "--", sandbox.mneme, "list", *words)
+    for words in (["list"], ["list", f"--endpoints={node.endpoint}"]):
+        sandbox.run("lease", "run", "x", "--", sandbox.mneme, *words)
     for command in (["list"], ["cluster", "status"], ["load", "--op=get-memory"]):
         OtherServer.keys.clear()
         sandbox.attempt("lease", "run", "x", "--", sandbox.mneme, *command, f"--endpoints={other}")
@@ -84,12 +84,14 @@ def printed_commands_erase_what_they_name(sandbox: Sandbox) -> None:
         assert len(commands) == len(case["similar_namespaces"] + case["similar_spaces"]), done.stderr
         before = spaces(node)
         for command in commands:
-            subprocess.run(["sh", "-c", command + " --yes"], env=shell, cwd=sandbox.home, capture_output=True, check=True)
+            subprocess.run(
+                ["sh", "-c", command + " --yes"], env=shell, cwd=sandbox.home, capture_output=True, check=True)
         assert not (sandbox.home / "ran").exists()
         assert [space for space in before if space not in spaces(node)] == sorted(case["similar_spaces"]), commands
         assert spaces(default) == untouched, commands
         for namespace in case["similar_namespaces"]:
-            assert sandbox.run("list", "--json", f"--namespace={namespace}", f"--endpoints={node.endpoint}").count("title") == 0
+            listed = sandbox.run("list", "--json", f"--namespace={namespace}", f"--endpoints={node.endpoint}")
+            assert "title" not in listed
 
 
 def one_cause_has_one_message(sandbox: Sandbox) -> None:

@@ -56,7 +56,7 @@ def copies_stay_apart(sandbox: Sandbox) -> None:
     store(original.nodes[0], "before")
     snapshot(sandbox, original.nodes)
     peers = [f"--peer={number}=127.0.0.1:{free_port()}" for number in (1, 2, 3)]
-    for flags in (peers, []):
+    for flags in (peers, list[str]()):
         alone = Node(sandbox, *flags, port=free_port(), data=original.nodes[0].data + "-copy")
         time.sleep(3)
         assert alone.child.poll() is None
