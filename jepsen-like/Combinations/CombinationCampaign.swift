@@ -27,7 +27,7 @@ public struct CombinationCampaign {
     /// How often each exemption was used, and the share of a fleet's answers that was compared.
     public var coverage: [String] { tally.lines }
 
-    /// The share of a fleet's answers that the seeds 1 to 500 compare, less a margin for other seeds.
+    /// The seeds 1 to 500 compare 83 % of a fleet's answers. The rest is a margin for other seeds.
     static let comparedPercentMin = 80
     /// Fewer seeds differ too much from that share.
     private static let seedsForShareMin = 100

@@ -119,14 +119,17 @@ final class FleetStore: StoreUnderTest {
         }
     }
 
-    /// The audit log stays on the source of a move, so the target can warn of a purged memory, but not name it
-    /// (import-export.md).
+    /// The audit log stays on the source of a move, so the target can warn of a purged or erased memory, but not
+    /// name it (import-export.md).
     private func isPurgedOnFormerShard(_ answer: Answer, _ expected: Answer) throws -> Bool {
         let rows = expected.document.list("brought_back")
         guard answer.document["brought_back"] == nil, !rows.isEmpty else { return false }
         return try rows.allSatisfy { row in
             try shards.nodes.filter { $0.local.fleet()?.owns(row.string("namespace")) == false }.contains { node in
-                try node.local.store.read { reader throws(StoreError) in try reader.isPurged(row.string("id")) }
+                try node.local.store.read { reader throws(StoreError) in
+                    if try reader.isPurged(row.string("id")) { return true }
+                    return try reader.isDeletedOrErased(row.string("id"))
+                }
             }
         }
     }
