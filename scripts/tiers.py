@@ -45,6 +45,7 @@ SCRIPTS = {
         "push", '"$MNEME_BUILD/mneme-jepsen" sabotage --only '
         "memories-lost,links-revived,policies-dropped-rarely,approvals-altered-rarely"),
     "external-cluster": ("push", 'python3 Tests/Integration/Harness/external.py "$MNEME_BUILD"'),
+    "harness-reports": ("push", 'python3 Tests/Integration/Harness/reports.py "$MNEME_BUILD"'),
     "slow-start": ("release", 'python3 Tests/Integration/Harness/slow_start.py "$MNEME_BUILD"'),
     "shims": ("push", "jepsen-like/Shims/tests/run"),
     "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
@@ -80,6 +81,7 @@ PROGRAMS = {
     "operations": ["ClockShim", "NameShim"],
     "lies": ["mneme-jepsen"],
     "external-cluster": ["mneme-jepsen"],
+    "harness-reports": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
     "slow-start": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
     "shared-index": ["mneme-index"],
     "managed-postgres": ["mneme-index"],

@@ -60,6 +60,7 @@ def copies_stay_apart(sandbox: Sandbox) -> None:
         alone = Node(sandbox, *flags, port=free_port(), data=original.nodes[0].data + "-copy")
         time.sleep(3)
         assert alone.child.poll() is None
+        alone.logged("mneme restore --rehearsal")
         alone.kill()
     copies = [Node(sandbox, *peers, port=free_port(), data=node.data + "-copy") for node in original.nodes]
     expect_apart(sandbox, original.nodes, copies)
@@ -78,6 +79,27 @@ def copies_with_discovery_stay_apart(sandbox: Sandbox) -> None:
     store(originals[0], "before")
     snapshot(sandbox, originals)
     expect_apart(sandbox, originals, start("-copy"))
+
+
+def a_rehearsal_of_a_snapshot_has_no_webhooks(sandbox: Sandbox) -> None:
+    """The first steps of docs/operations/membership.md."""
+    original = Cluster(sandbox, [[], [], []])
+    store(original.nodes[0], "before")
+    original.nodes[0].call("POST", "/api/v1/subscriptions", {"url": f"http://127.0.0.1:{free_port()}/", "secret": "s"})
+    assert original.nodes[1].call("GET", "/api/v1/subscriptions")["count"] == 1
+    until("health", lambda: is_healthy(sandbox, original.nodes))
+    snapshot(sandbox, original.nodes)
+    data = str(sandbox.home / "trial")
+    advertise = f"--advertise=127.0.0.1:{free_port()}"
+    sandbox.run("restore", f"--from={original.nodes[1].data}-copy", f"--data-dir={data}", "--rehearsal", advertise)
+    copies = [Node(sandbox, data=data)]
+    copies.append(Node(sandbox, f"--raft-port={free_port()}", f"--join=http://{copies[0].endpoint}"))
+    store(copies[1], "copy")
+    store(original.nodes[0], "original")
+    assert titles(copies[0]) - titles(original.nodes[0]) == {"copy"}
+    assert titles(original.nodes[0]) - titles(copies[0]) == {"original"}
+    assert copies[1].call("GET", "/api/v1/subscriptions")["count"] == 0
+    assert original.nodes[0].call("GET", "/api/v1/subscriptions")["count"] == 1
 
 
 def slow_names_delay_no_election(sandbox: Sandbox) -> None:
@@ -177,10 +199,21 @@ def short_runs_keep_the_budget(sandbox: Sandbox) -> None:
     assert max(sizes) <= 2 * sizes[0], f"the write-ahead file grows: {sizes}"
 
 
+def a_short_run_collects_garbage(sandbox: Sandbox) -> None:
+    node = Node(sandbox)
+    store(node, "kept")
+    node.store("expires", ttl_secs=1)
+    node.kill()
+    time.sleep(1)
+    node = Node(sandbox, data=node.data)
+    # Release 0.6.0 began after 10 s.
+    until("the archiving", lambda: node.call("GET", "/api/v1/archive")["archived"], 8, tolerated=(AssertionError,))
+
+
 CASES: list[Callable[[Sandbox], None]] = [
     copies_stay_apart, copies_with_discovery_stay_apart, slow_names_delay_no_election, transfers_cut_off_no_voter,
     an_expired_certificate_is_not_ready, a_damaged_run_counter_has_a_remedy, long_runs_of_marks_are_refused,
-    short_runs_keep_the_budget,
+    short_runs_keep_the_budget, a_short_run_collects_garbage, a_rehearsal_of_a_snapshot_has_no_webhooks,
 ]
 
 if __name__ == "__main__":

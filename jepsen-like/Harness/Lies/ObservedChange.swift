@@ -3,7 +3,7 @@ import Foundation
 import HistoryCheckers
 import JSON
 
-/// A write of `ChangesWorkload`, as `Liar` recognizes it from its request.
+/// A write of `ChangesWorkload`, or a request of `ApprovalsWorkload` for a store, as `Liar` recognizes it from its request.
 struct ObservedChange: Sendable {
     enum Effect {
         /// Stores a memory, links, sets a policy or proposes.
@@ -29,7 +29,7 @@ struct ObservedChange: Sendable {
         switch (path.first, path.count) {
         case _ where request.method == "GET" || area == "policies": return nil
         case ("memories", 1), ("remember", 1):
-            kind = area == "governed" ? .approvals : .memories
+            kind = area == "governed" || body["namespace"] == "late" ? .approvals : .memories
             object = nil
         case ("memories", 2):
             kind = .memories

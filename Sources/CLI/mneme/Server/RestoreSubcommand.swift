@@ -48,7 +48,7 @@ struct RestoreSubcommand: ParsableCommand {
     var nodeID: UInt64?
     @Flag(help: "Restore a shard as a cluster outside its fleet, to read or export its data.")
     var standalone = false
-    @Flag(help: "Restore a shard for a copy of its fleet that cannot reach the live one.")
+    @Flag(help: "Restore a copy for tests, which has no webhooks and cannot reach a live fleet.")
     var rehearsal = false
     @Flag(help: "Print one line of JSON.")
     var json = false

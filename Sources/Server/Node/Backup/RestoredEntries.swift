@@ -10,12 +10,13 @@ extension MemoryMachine {
         try append(.endLeases(EndLeasesCommand()))
     }
 
-    /// Does nothing to a store that is in no fleet, except to refuse a rehearsal.
+    /// Separates a copy from its fleet. A rehearsal of any store also loses its subscriptions.
     func detach(_ command: DetachCommand?) throws {
         guard let command else { return }
         if store.fleet() != nil { return try append(.fleet(.detach(command))) }
-        guard command == .standalone else {
-            throw DirectoryRestore.Problem(description: "--rehearsal is for the shards of a fleet; leave it out")
+        guard command == .rehearsal else { return }
+        for subscription in try store.read({ reader throws(StoreError) in try reader.subscriptions(owner: nil) }) {
+            try append(.unsubscribe(UnsubscribeCommand(id: subscription.id)))
         }
     }
 

@@ -42,14 +42,18 @@ struct MovedPeers: Hashable {
         }
     }
 
-    /// Tells the operator of the members that this node does not dial.
+    /// Tells the operator what a moved node still contacts, and which members it does not dial.
     var warnings: [String] {
-        addresses.sorted { $0.key < $1.key }.compactMap { node, moved in
-            guard case .left = moved else { return nil }
-            return
-                "this node has moved with its peers, and dials node \(node.rawValue) only once it learns a new address. "
-                + "If that node has not moved, add --peer \(node.rawValue)=HOST:PORT"
-        }
+        guard !addresses.isEmpty else { return [] }
+        let move =
+            "this node has moved with its peers, and keeps its cluster's webhooks and fleet. If it is a copy for tests "
+            + "and the cluster has either, stop it, and use mneme restore --rehearsal"
+        return [move]
+            + addresses.sorted { $0.key < $1.key }.compactMap { node, moved in
+                guard case .left = moved else { return nil }
+                return "this node dials node \(node.rawValue) only once it learns a new address. If that node has not "
+                    + "moved, add --peer \(node.rawValue)=HOST:PORT"
+            }
     }
 
     /// Takes in the addresses of one start.
