@@ -330,7 +330,7 @@ let benchmarks: [Target] = [
 
 /// `<Target>Tests` tests one target. `EndToEndTests` runs the executable.
 let tests: [Target] = [
-    .target(name: "TestCertificates", path: "Tests/TestCertificates"),
+    .target(name: "TestFiles", path: "Tests/TestFiles"),
     // Shared fixtures. It is a test target because it uses `@testable import`, which a release build rejects.
     .testTarget(
         name: "TestSupport",
@@ -352,7 +352,10 @@ let tests: [Target] = [
     .testTarget(name: "ClientTests", dependencies: ["Client", "JSON", "TestSupport"]),
     .testTarget(
         name: "ClusterToolsTests",
-        dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "Randomness", "TestSupport"]),
+        dependencies: [
+            "Client", "ClusterTools", "Drills", "JSON", "MCPRelay", "Posix", "Randomness", "Report", "StateMachine",
+            "TestSupport",
+        ]),
     .testTarget(name: "CombinationsTests", dependencies: ["Combinations", "Operations"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON", "StoreAccess", "TestSupport"]),
     .testTarget(
@@ -364,7 +367,7 @@ let tests: [Target] = [
         dependencies: [
             "Client", "ClusterTools", "CSQLite", "Drills", "Harness", "Import", "JSON", "LegacyCLI", "LegacyPeer",
             "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "Randomness", "ShimState", "StoreAccess",
-            "TestCertificates", "TestSupport",
+            "TestFiles", "TestSupport",
         ], exclude: ["prelude.sh"]),
     .testTarget(
         name: "FederationTests",
@@ -377,7 +380,7 @@ let tests: [Target] = [
     .testTarget(name: "FuzzersTests", dependencies: ["Fuzzers"]),
     .testTarget(
         name: "HTTPServerTests",
-        dependencies: ["HTTPServer", "JSON", "Server", "TestCertificates", "TestSupport", "TLS", nioCore, nioPosix]),
+        dependencies: ["HTTPServer", "JSON", "Server", "TestFiles", "TestSupport", "TLS", nioCore, nioPosix]),
     .testTarget(
         name: "HarnessTests",
         dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", "Randomness", "TestSupport", nioCore, nioPosix]),
@@ -395,7 +398,7 @@ let tests: [Target] = [
     .testTarget(
         name: "MCPTests", dependencies: ["API", "HTTPServer", "JSON", "MCP", "Operations", "Randomness", "TestSupport"]),
     .testTarget(
-        name: "MiningTests", dependencies: ["Import", "JSON", "Mining", "Posix", "Randomness", "TestCertificates"]),
+        name: "MiningTests", dependencies: ["Import", "JSON", "Mining", "Posix", "Randomness", "TestFiles"]),
     .testTarget(name: "MnemeCryptoTests", dependencies: ["JSON", "MnemeCrypto", "TextFormats"]),
     .testTarget(
         name: "MnemeHTTPClientTests",
@@ -411,7 +414,8 @@ let tests: [Target] = [
     .testTarget(
         name: "RaftTests",
         dependencies: [
-            "ClusterTools", "Posix", "Raft", "RaftCore", "RaftTCP", "Simulator", "TextFormats", "TLS", logging, nioCore,
+            "ClusterTools", "Posix", "Raft", "RaftCore", "RaftTCP", "Simulator", "TestFiles", "TextFormats", "TLS",
+            logging, nioCore,
             nioPosix,
         ]),
     .testTarget(name: "ReportTests", dependencies: ["HistoryCheckers", "JSON", "Report"]),
@@ -422,14 +426,14 @@ let tests: [Target] = [
             "MnemeHTTPClient",
             "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Randomness", "Server", "Service", "StateMachine",
             "MnemeStore",
-            "TestSupport", "Version", logging,
+            "TestFiles", "TestSupport", "Version", logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
     .testTarget(
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
     .testTarget(
         name: "StateMachineTests",
-        dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "MnemeStore", "VectorIndex"],
+        dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "MnemeStore", "TestFiles", "VectorIndex"],
         exclude: ["Releases/Logs"]),
     .testTarget(
         name: "StoreSimulationTests",
@@ -440,13 +444,15 @@ let tests: [Target] = [
         exclude: ["Fixtures"]),
     .testTarget(
         name: "TLSTests",
-        dependencies: ["COpenSSL", "RaftCore", "TestCertificates", "TLS", nioCore, nioEmbedded, nioPosix]),
+        dependencies: ["COpenSSL", "RaftCore", "TestFiles", "TLS", nioCore, nioEmbedded, nioPosix]),
     .testTarget(name: "TextFormatsTests", dependencies: ["RaftCore", "TextFormats"]),
-    .testTarget(name: "VectorIndexTests", dependencies: ["CChecksum", "CVectorKernels", "Randomness", "VectorIndex"]),
+    .testTarget(
+        name: "VectorIndexTests",
+        dependencies: ["CChecksum", "CVectorKernels", "Randomness", "TestFiles", "VectorIndex"]),
     .testTarget(
         name: "WebhooksTests",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "MnemeStore", "TestCertificates",
+            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "MnemeStore", "TestFiles",
             "TestSupport", "TLS",
             "Webhooks", nioCore, nioHTTP, nioPosix,
         ]),

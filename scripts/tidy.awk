@@ -91,7 +91,7 @@ FNR == 1 {
     }
     if (raw ~ /(^|[^A-Za-z])(TODO|FIXME|XXX|HACK)([^A-Za-z]|$)/) report("marker", FNR, "leftover marker")
 
-    if (file ~ /^Sources\/CLI\// && code ~ /(^|[^A-Za-z_.])(un)?setenv\(/ && file !~ /\/(NodeSettings|SandboxDirectories|MCPHookCommand)\.swift$/)
+    if (file ~ /^Sources\/CLI\// && code ~ /(^|[^A-Za-z_.])(un)?setenv\(/ && file !~ /\/(NodeSettings|SandboxDirectories)\.swift$/)
         report("setenv", FNR, "pass a StoreConnection instead of changing the environment")
     if (code ~ /(^|[^A-Za-z0-9_])try!/) report("try-bang", FNR, "try! turns an error into a crash without words")
     if (code ~ /(^|[^A-Za-z0-9_])try\?/ && !commented(raw)) report("try-question", FNR, "try? without a comment that says why the error may be dropped")

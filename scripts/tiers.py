@@ -48,10 +48,10 @@ SCRIPTS = {
     "harness-reports": ("push", 'python3 Tests/Integration/Harness/reports.py "$MNEME_BUILD"'),
     "slow-start": ("release", 'python3 Tests/Integration/Harness/slow_start.py "$MNEME_BUILD"'),
     "shims": ("push", "jepsen-like/Shims/tests/run"),
-    "gossip": ("push", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" gossip'),
+    "gossip": ("push", 'python3 Tests/Integration/Fleet/sites.py "$MNEME_EXECUTABLE" gossip'),
     "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
     "operations": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/operations.py'),
-    "large-lists": ("push", 'python3 Tests/Integration/Recovery/large_lists.py "$MNEME_EXECUTABLE"'),
+    "large-lists": ("push", 'python3 Tests/Integration/Load/large_lists.py "$MNEME_EXECUTABLE"'),
     "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (
         "release", "scripts/python-environment && .build/python/bin/pytest --quiet " + " ".join(ADAPTER_FILES)),
@@ -67,7 +67,7 @@ SCRIPTS = {
     "fleet-rehearsal": ("release", 'python3 Tests/Integration/Recovery/rehearsal.py "$MNEME_EXECUTABLE"'),
     "fleet-moved-subtrees": ("release", 'python3 Tests/Integration/Recovery/moved_subtrees.py "$MNEME_EXECUTABLE"'),
     "typescript-package": ("release", "scripts/test-typescript slow"),
-    "regions": ("release", 'python3 Tests/Integration/Recovery/sites.py "$MNEME_EXECUTABLE" regions'),
+    "regions": ("release", 'python3 Tests/Integration/Fleet/sites.py "$MNEME_EXECUTABLE" regions'),
     "shared-index": ("release", "scripts/packages debian postgresql && python3 Tests/Integration/SharedIndex/rows.py"),
     "managed-postgres": (
         "release", "scripts/packages debian postgresql pgbouncer && python3 Tests/Integration/SharedIndex/managed.py"),

@@ -5,6 +5,10 @@ import Posix
 import Randomness
 import Testing
 
+@testable import MCPRelay
+@testable import Report
+@testable import StateMachine
+
 /// Random Unicode passes through each escaping function and a real reader, and comes back with the same bytes.
 @Suite struct EscapingTests {
     private static let pieces: [Unicode.Scalar] =
@@ -28,7 +32,12 @@ import Testing
 
     private func expectTexts(fromPython expression: String, _ inputs: [String]) {
         let script = """
-            import json, sys, urllib.parse
+            import html, json, sqlite3, sys, tomllib, urllib.parse
+            index = sqlite3.connect(':memory:')
+            index.execute('CREATE VIRTUAL TABLE t USING fts5(a)')
+            def matched(text, query):
+                row = index.execute('INSERT INTO t VALUES (?)', [text + ' end']).lastrowid
+                return index.execute('SELECT a FROM t(?) WHERE rowid = ?', [query, row]).fetchone()[0][:-4]
             for a in sys.argv[1:]: sys.stdout.buffer.write((\(expression)).encode() + b'\\0')
             """
         expectTexts(from: "python3", ["-X", "utf8", "-c", script] + inputs)
@@ -43,6 +52,24 @@ import Testing
     }
 
     @Test func `JSON strings`() { expectTexts(fromPython: "json.loads(a)", texts.map { JSONValue.string($0).text }) }
+
+    @Test func `TOML strings`() {
+        expectTexts(fromPython: "tomllib.loads('a = ' + a)['a']", texts.map(ServerEntry.quoted))
+    }
+
+    @Test func `HTML text`() {
+        #expect(!texts.flatMap { Markup.escaped($0).utf8 }.contains { "<>\"'".utf8.contains($0) })
+        expectTexts(fromPython: "html.unescape(a)", texts.map(Markup.escaped))
+    }
+
+    /// A query for all words of a text is valid, and finds that text.
+    @Test func `FTS5 queries`() {
+        let pairs = texts.map { text in
+            let query = PhraseQuery(groups: WordQuery.phrases(text + " end").map { [$0] }, join: .all)
+            return JSONValue.strings([text, query.expression]).text
+        }
+        expectTexts(fromPython: "matched(*json.loads(a))", pairs)
+    }
 
     @Test func `paths and queries`() {
         expectTexts(fromPython: "urllib.parse.unquote_plus(a)", texts.map(QueryString.percentEncoded))

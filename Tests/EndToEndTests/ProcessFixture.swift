@@ -2,7 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
-import TestCertificates
+import TestFiles
 import Testing
 
 /// A temporary directory and free ports for `mneme` processes. They are started through a shell, so that a test can

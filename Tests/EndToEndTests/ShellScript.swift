@@ -1,5 +1,5 @@
 import Foundation
-import TestCertificates
+import TestFiles
 import Testing
 
 /// Runs Bash scripts with the functions of `prelude.sh`.

@@ -2,7 +2,7 @@ import Foundation
 import NIOCore
 import NIOPosix
 import TLS
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import HTTPServer

@@ -3,7 +3,7 @@ import Import
 import JSON
 import Posix
 import Randomness
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import Mining

@@ -2,26 +2,11 @@
 
 import CSQLite
 import Foundation
+import TestFiles
 import Testing
 
 @testable import MnemeStore
 @testable import StateMachine
-
-/// A directory that is removed when this object is deallocated.
-final class TemporaryDirectory {
-    let path: String
-    init() throws {
-        path = FileManager.default.temporaryDirectory.appendingPathComponent("store-\(UUID().uuidString)").path
-        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-    }
-    deinit {
-        do {
-            try FileManager.default.removeItem(atPath: path)
-        } catch {
-            print("could not remove \(path): \(error)")
-        }
-    }
-}
 
 extension Database {
     /// Opens a database on the real file system.
@@ -32,13 +17,13 @@ extension Database {
 
 /// A store under test that records the commands applied through it in `log`.
 final class TestStore {
-    let directory: TemporaryDirectory
+    let directory: TestDirectory
     var options: StoreOptions
     var store: MemoryStore
     private(set) var log: [LogCommand] = []
 
-    init(options: StoreOptions = StoreOptions(), directory: TemporaryDirectory? = nil) throws {
-        self.directory = try directory ?? TemporaryDirectory()
+    init(options: StoreOptions = StoreOptions(), directory: TestDirectory? = nil) throws {
+        self.directory = try directory ?? TestDirectory()
         self.options = options
         self.store = try MemoryStore.open(directory: self.directory.path, options: options)
     }

@@ -1,4 +1,4 @@
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import TLS

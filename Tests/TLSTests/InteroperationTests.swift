@@ -1,5 +1,5 @@
 import NIOCore
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import TLS

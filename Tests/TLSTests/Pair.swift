@@ -1,7 +1,7 @@
 import COpenSSL
 import NIOCore
 import NIOEmbedded
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import TLS

@@ -1,7 +1,7 @@
 import COpenSSL
 import Foundation
 import NIOCore
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import TLS

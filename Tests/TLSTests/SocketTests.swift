@@ -1,6 +1,6 @@
 import NIOCore
 import NIOPosix
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import TLS

@@ -1,6 +1,6 @@
 import NIOCore
 import NIOEmbedded
-import TestCertificates
+import TestFiles
 import Testing
 
 import struct RaftCore.SplitMix64

@@ -1,4 +1,5 @@
 import Randomness
+import TestFiles
 import Testing
 
 @testable import VectorIndex
@@ -44,7 +45,7 @@ import Testing
 
     @Test(arguments: [true, false])
     func `an erasure leaves no trace of a copy, and the others stay`(keepsOthers: Bool) throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let index = try VectorIndex.of(Self.vectors)
         let erased = Array(0..<2 * Self.textCount) + [1_004] + (keepsOthers ? [] : Array(Self.others))
         for key in erased { index.remove(key: Int64(key)) }
@@ -64,7 +65,7 @@ import Testing
     }
 
     @Test func `a file whose list of copies has a cycle is refused`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let index = try VectorIndex.of(Array(Self.vectors.prefix(30)))
         index.storage.nextCopies[20] = 10
         try index.save(to: directory.path + "/index", coveredIndex: 1)

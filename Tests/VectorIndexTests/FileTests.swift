@@ -1,6 +1,7 @@
 import CChecksum
 import Foundation
 import Randomness
+import TestFiles
 import Testing
 
 @testable import VectorIndex
@@ -22,7 +23,7 @@ import Testing
     }
 
     @Test func `a loaded index gives the same results as the saved one and accepts changes`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         let index = try Self.sample()
         try index.save(to: path, coveredIndex: 77)
@@ -50,7 +51,7 @@ import Testing
     }
 
     @Test func `an empty index and a single-vector index round-trip`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         let index = try VectorIndex(parameters: VectorIndexParameters(dimension: 48, slotsMax: 1_000))
         try index.save(to: path, coveredIndex: 0)
@@ -66,7 +67,7 @@ import Testing
     }
 
     @Test func `a capture excludes later changes and pauses linking until it is released`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         let index = try Self.sample()
         var capture: VectorIndexCapture? = index.capture(coveredIndex: 5)
@@ -81,7 +82,7 @@ import Testing
     }
 
     @Test func `500 corrupted files are rejected or give unchanged results`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         let index = try Self.sample()
         try index.save(to: path, coveredIndex: 1)
@@ -114,7 +115,7 @@ import Testing
     }
 
     @Test func `a damaged file with valid checksums is rejected or still searchable`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         try Self.sample().save(to: path, coveredIndex: 1)
         let whole = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
@@ -162,7 +163,7 @@ import Testing
     }
 
     @Test func `incompatible files and invalid paths are rejected with the matching error`() throws {
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         try Self.sample().save(to: path, coveredIndex: 1)
         #expect(throws: VectorIndexError.incompatible("it was built with different parameters")) {

@@ -1,3 +1,4 @@
+import TestFiles
 import Testing
 
 @testable import VectorIndex
@@ -5,12 +6,12 @@ import Testing
 /// Discarded slots leave the graph, and the others can still be found.
 @Suite struct GraphRemovalTests {
     private let vectors = Array(RecallTests.vectors.prefix(2_000))
-    private let directory: ScratchDirectory
+    private let directory: TestDirectory
     private let index: VectorIndex
     private var path: String { directory.path + "/index" }
 
     init() throws {
-        directory = try ScratchDirectory()
+        directory = try TestDirectory()
         index = try VectorIndex.of(vectors)
     }
 

@@ -1,6 +1,7 @@
 import Foundation
 import Randomness
 import Synchronization
+import TestFiles
 import Testing
 
 @testable import VectorIndex
@@ -28,7 +29,7 @@ import Testing
         let index = try VectorIndex.of(Array(Self.vectors[..<500]))
         let isDone = Atomic<Bool>(false)
         let acknowledged = Atomic<Int>(500)
-        let directory = try ScratchDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/vectors"
         let search: @Sendable () throws -> Void = {
             var random = SplitMix64(seed: UInt64(acknowledged.load(ordering: .relaxed)))

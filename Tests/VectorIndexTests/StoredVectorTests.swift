@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 
 @testable import VectorIndex
@@ -6,12 +7,12 @@ import Testing
 /// Single-precision vectors that have left memory. These are so long that a few hundred fill a chunk of memory.
 @Suite struct StoredVectorTests {
     private static let vectors = TestVectors.clustered(600, dimension: 4_096, seed: 3)
-    private let directory: ScratchDirectory
+    private let directory: TestDirectory
     private let index: VectorIndex
     private var path: String { directory.path + "/index" }
 
     init() throws {
-        directory = try ScratchDirectory()
+        directory = try TestDirectory()
         index = try VectorIndex(parameters: VectorIndexParameters(dimension: 4_096, slotsMax: 1_000))
         for key in 0..<550 { try index.append(key: Int64(key), vector: Self.vectors[key]) }
     }

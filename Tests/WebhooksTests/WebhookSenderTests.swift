@@ -6,7 +6,7 @@ import NIOHTTP1
 import NIOPosix
 import Synchronization
 import TLS
-import TestCertificates
+import TestFiles
 import Testing
 
 @testable import TestSupport

@@ -9,63 +9,27 @@ import Synchronization
 /// All repetitions use the same three-node cluster, so that logs grow, leadership moves and recovery runs on a
 /// realistic history. Any violation fails the drill. It always cleans up its processes and directories.
 public struct KillLeaderDrill: Sendable {
-    /// The number of kills, the write load and the output settings of the drill.
-    public struct Options: Hashable, Sendable {
-        public var repetitions: Int
-        public var writers: Int
-        /// The number of writes to acknowledge before the kill, and again between the kill and the restart.
-        public var writesPerPhase: Int
-        public var printsJSON: Bool
-        public var keepsDirectory: Bool
-        public init(
-            repetitions: Int, writers: Int, writesPerPhase: Int, printsJSON: Bool = false, keepsDirectory: Bool = false
-        ) {
-            self.repetitions = repetitions
-            self.writers = writers
-            self.writesPerPhase = writesPerPhase
-            self.printsJSON = printsJSON
-            self.keepsDirectory = keepsDirectory
-        }
-    }
-    let options: Options
-    private let executable: String
+    let killCount: Int
+    let options: DrillOptions
     private let console = Console()
 
-    public init(options: Options, executable: String = SystemText.ownExecutable()) {
+    public init(killCount: Int, options: DrillOptions) {
+        self.killCount = killCount
         self.options = options
-        self.executable = executable
     }
 
-    /// Runs the drill and prints its report.
-    /// - Returns: The exit code: 0 on success, 1 on any violation or error, or 128 plus the signal number if
-    ///   interrupted.
+    /// Runs the drill, prints its report and returns the exit code.
     public func run() async -> Int32 {
-        let directory: TemporaryDirectory
-        let cluster: LocalCluster
-        do throws(ToolError) {
-            let layout: ClusterLayout
-            (directory, layout) = try Demo.prepare(prefix: "mneme-drill")
-            cluster = LocalCluster(layout: layout, executable: executable, embeds: false)
-        } catch {
-            Console.error(block: "Error: \(error)")
-            return 1
+        await DrillCluster.run("mneme-drill", keeps: options.keepsDirectory) { directory in
+            let layout = try ClusterLayout(nodes: 3, directory: directory, clusterID: "mneme-drill", basePort: nil)
+            return LocalCluster(layout: layout, executable: SystemText.ownExecutable(), embeds: false)
+        } drill: {
+            await repetitions($0)
+        } report: { outcome in
+            console.line(options.printsJSON ? outcome.report.json.text : "\n" + outcome.report.summary)
+            if let failure = outcome.failure { Console.error(block: "Error: \(failure)") }
+            return outcome.failure == nil && outcome.report.passed ? 0 : 1
         }
-        let (outcome, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
-            await self.repetitions(cluster)
-        }
-        await cluster.stopAll()
-        Demo.clean(directory, keeps: options.keepsDirectory, console: console)
-        if let signal {
-            Console.error("interrupted; all nodes are stopped")
-            return 128 + signal
-        }
-        if options.printsJSON {
-            console.line(outcome.report.json.text)
-        } else {
-            console.line("\n" + outcome.report.summary)
-        }
-        if let failure = outcome.failure { Console.error(block: "Error: \(failure)") }
-        return outcome.failure == nil && outcome.report.passed ? 0 : 1
     }
 
     private struct Outcome: Sendable {
@@ -81,7 +45,7 @@ public struct KillLeaderDrill: Sendable {
         do throws(ToolError) {
             try cluster.startAll()
             if !options.printsJSON { console.line(DrillReport.header) }
-            for number in 1...options.repetitions {
+            for number in 1...killCount {
                 let ledger = WriteLedger()
                 let repetition = try await repetition(number, cluster, ledger)
                 everything += ledger.acknowledged
@@ -111,18 +75,13 @@ public struct KillLeaderDrill: Sendable {
         var report = await ClusterVerifier(cluster.endpoints).verify(
             acknowledged: ledger.acknowledged, unacknowledgedTitles: ledger.unacknowledgedTitles)
         report.violations += replayed.violations
-        var violations = report.violations.map(\.description)
-        if ledger.acknowledged.contains(where: { $0.entityTag == nil }) {
-            violations.append(
-                "BLIND: an acknowledgement carried no version, so duplicated writes could not be detected")
-        }
         return DrillReport.Repetition(
             number: number, killedNode: leader.nodeID, acknowledgedBeforeKill: times.acknowledgedAtKill,
             acknowledgedAfterKill: ledger.count - times.acknowledgedAtKill,
             nextAcknowledgementMilliseconds: ledger.timeToNextAcknowledgement?.milliseconds ?? -1,
             catchUpMilliseconds: times.catchUp.milliseconds, replays: replayed.count, lost: report.lost,
             doubled: report.doubled, digestsAgree: report.digestsAgree,
-            violations: violations)
+            violations: report.violations.map(\.description) + ledger.uncheckable)
     }
 
     private struct Times: Sendable {
@@ -140,12 +99,12 @@ public struct KillLeaderDrill: Sendable {
         async let writing: Void = load.run {
             stop.isSet ? nil : KillLeaderDrill.request(repetition: number, write: counter.next())
         }
-        try await waitForWrites(options.writesPerPhase, ledger)
+        try await waitForWrites(options.writesPerStep, ledger)
         try await kill.kill(leader, ledger: ledger)
         let acknowledgedAtKill = ledger.count
-        try await waitForWrites(acknowledgedAtKill + options.writesPerPhase, ledger)
+        try await waitForWrites(acknowledgedAtKill + options.writesPerStep, ledger)
         let catchUp = try await kill.restart(leader)
-        try await waitForWrites(ledger.count + options.writesPerPhase / 4 + 1, ledger)
+        try await waitForWrites(ledger.count + options.writesPerStep / 4 + 1, ledger)
         stop.set()
         await writing
         return Times(acknowledgedAtKill: acknowledgedAtKill, catchUp: catchUp)

@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import MCP
+import PersonalNode
 import Posix
 import Projects
 import StoreAccess
@@ -23,6 +24,7 @@ public actor Relay {
     private let streams = StandardStreams()
     private let link: NodeLink
     private let resolver: ProjectResolver
+    private let patientResolver: ProjectResolver
     private let subscriptions: SubscriptionManager
     private let roots = ClientRoots()
     private let namedDirectory = Checkout.namedDirectory(ProcessInfo.processInfo.environment)
@@ -39,7 +41,8 @@ public actor Relay {
     ///     client can keep a relay across conversations, and the text may be meant for either store.
     public init(
         capabilities: ServerCapabilities, destination: Destination, options: ClientOptions, legacyDatabase: String?,
-        model: LanguageModel?, changeOfStore: @escaping @Sendable () throws -> String? = { nil }
+        model: LanguageModel?, store: StoreConnection = StoreConnection(),
+        changeOfStore: @escaping @Sendable () throws -> String? = { nil }
     ) {
         var capabilities = capabilities
         capabilities.hasSession = true
@@ -52,7 +55,8 @@ public actor Relay {
         link = NodeLink(destination, options: options, capabilities: capabilities)
         var brief = options
         brief.callTimeoutMilliseconds = min(3_000, options.callTimeoutMilliseconds)
-        resolver = ProjectResolver(destination, options: brief)
+        resolver = ProjectResolver(destination, options: brief, store: store)
+        patientResolver = ProjectResolver(destination, options: options, store: store)
         subscriptions = SubscriptionManager(streams: streams) { [capabilities] in
             NodeLink(destination, options: options, capabilities: capabilities)
         }
@@ -165,9 +169,12 @@ public actor Relay {
 
     /// The first attempt is brief. After that, the link waits for a node that restarts, or says why there is none.
     private func project(of checkout: Checkout, to intent: ProjectResolver.Intent) async throws -> Project {
+        let start = ContinuousClock.now
         do { return try await resolver.project(of: checkout, to: intent) } catch is ClientError {
-            do { _ = try await link.call("ping", [:]) } catch { throw CallFailure("\(error)\nNothing was written.") }
-            return try await ProjectResolver(destination, options: options).project(of: checkout, to: intent)
+            do { _ = try await link.call("ping", [:], since: start) } catch {
+                throw CallFailure("\(error)\nNothing was written.")
+            }
+            return try await patientResolver.project(of: checkout, to: intent)
         }
     }
 

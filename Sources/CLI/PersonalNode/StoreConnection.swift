@@ -34,6 +34,12 @@ public struct StoreConnection: Equatable, Sendable {
     /// Tells a child that its key is a saved one: it has the start of the key's hash, and the endpoints of its connection.
     static let scopeVariable = "MNEME_SAVED_FOR"
 
+    /// The variables from which a connection is chosen.
+    public static let variables = [
+        SavedConnection.endpointsVariable, SavedConnections.variable, ClientTrust.variable, ClientOptions.keyVariable,
+        ClientOptions.keyFileVariable,
+    ]
+
     /// A saved connection or `personal`. It is nil if endpoints were given, or there is no default.
     public private(set) var name: String?
     /// The default connection, if the command named no store.

@@ -62,9 +62,12 @@ public struct ProjectResolver: Sendable {
 
     private let registry: ProjectRegistry
     private let options: ClientOptions
+    private let store: StoreConnection
 
-    public init(_ destination: Destination, options: ClientOptions) {
+    /// - Parameter store: The store that suggested commands name.
+    public init(_ destination: Destination, options: ClientOptions, store: StoreConnection = StoreConnection()) {
         self.options = options
+        self.store = store
         var options = options
         // A lease guards the user's memories, not the record of a project.
         options.ifLease = nil
@@ -93,7 +96,7 @@ public struct ProjectResolver: Sendable {
                 project.notice =
                     project.notice
                     ?? "This directory has its own memories. To share them with the rest of its repository, run: "
-                    + Self.command(toMove: project.namespace, to: own.namespace(of: identity) ?? identity.name)
+                    + command(toMove: project.namespace, to: own.namespace(of: identity) ?? identity.name)
             }
             return project
         }
@@ -115,7 +118,7 @@ public struct ProjectResolver: Sendable {
                     try await registry.hasMemories(namespace)
                 else { continue }
                 return "This project is \(project.namespace). If the memories in \(namespace) belong to it, run: "
-                    + Self.command(toMove: namespace, to: project.namespace)
+                    + command(toMove: namespace, to: project.namespace)
             }
         }
         return nil
@@ -234,7 +237,7 @@ public struct ProjectResolver: Sendable {
             named.notice =
                 named.notice
                 ?? "This repository no longer uses \(namespace), because it may be a new project that began as a clone. "
-                + "If it was only renamed, run: \(Self.command(toMove: namespace, to: identity.name))"
+                + "If it was only renamed, run: \(command(toMove: namespace, to: identity.name))"
         }
         var apart = Project(
             namespace: identity.name + identity.qualifier, reason: "another project has the name \(identity.name)")
@@ -252,7 +255,7 @@ public struct ProjectResolver: Sendable {
         apart.notice =
             "This project is \(apart.namespace), because \(apart.reason). If they are the same project, run: "
             + (checkout.gitDirectory == nil
-                ? Self.command(toMove: others, to: apart.namespace) : checkout.command(toUse: others))
+                ? command(toMove: others, to: apart.namespace) : checkout.command(toUse: others))
         return Choice(apart, .new)
     }
 
@@ -286,7 +289,7 @@ public struct ProjectResolver: Sendable {
         }
         let notice =
             "Two projects are named \(name). Their new memories are apart, but both see the earlier ones. "
-            + "To take those of this project, run: \(Self.command(toMove: name, to: namespace)) ID..."
+            + "To take those of this project, run: \(command(toMove: name, to: namespace)) ID..."
         let choice = Choice(Project(namespace: namespace, reason: reason, notice: notice), .existing)
         if intent == .inspect { return choice }
         if let holder = entry.namespaces.filter({ $0.value == name }).keys.min() {
@@ -331,7 +334,7 @@ public struct ProjectResolver: Sendable {
         }
     }
 
-    private static func command(toMove source: String, to target: String) -> String {
-        "mneme project move \(source.shellWord) \(target.shellWord)"
+    private func command(toMove source: String, to target: String) -> String {
+        store.command(["project", "move", source, target])
     }
 }

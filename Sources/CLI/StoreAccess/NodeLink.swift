@@ -82,9 +82,12 @@ package actor NodeLink {
     package func use(project: String?) { self.project = project }
 
     /// Sends a request that the relay itself generates, and returns its result.
-    package func call(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
+    package func call(
+        _ method: String, _ parameters: JSONValue, as agentID: String? = nil,
+        since start: ContinuousClock.Instant = .now
+    ) async throws -> JSONValue {
         let bytes = RPCMessage.encoded(id: 0, method, parameters)
-        let reply = try await JSONValue.parse(send(RPCMessage(parsing: bytes), bytes, as: agentID))
+        let reply = try await JSONValue.parse(send(RPCMessage(parsing: bytes), bytes, as: agentID, since: start))
         guard let result = reply["result"] else {
             throw CallFailure(reply["error"]?["message"]?.stringValue ?? reply.text)
         }
@@ -92,8 +95,10 @@ package actor NodeLink {
     }
 
     /// Forwards a message and returns the node's reply unchanged.
-    package func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8]
-    {
+    /// - Parameter start: When the time for the call began.
+    package func send(
+        _ message: RPCMessage, _ bytes: [UInt8], as agentID: String?, since start: ContinuousClock.Instant = .now
+    ) async throws(CallFailure) -> [UInt8] {
         let key = IdempotencyKey.random()
         var query = query
         query.add("namespace", project)
@@ -105,7 +110,8 @@ package actor NodeLink {
         if let agentID { request.headers.append(.init("X-Agent-Id", agentID)) }
         if ServerCapabilities.writes(message) { request.addLeaseCondition(options.ifLease) }
         do {
-            let reply = try await sendInRounds(request, waiting: ServerCapabilities.waitingTime(of: message))
+            let reply = try await sendInRounds(
+                request, since: start, waiting: ServerCapabilities.waitingTime(of: message))
             hasFailed = false
             return reply.bodyBytes
         } catch {
@@ -123,10 +129,12 @@ package actor NodeLink {
     }
 
     /// - Parameter waiting: How long the node may make the request wait, in addition to the usual timeouts.
-    private func sendInRounds(_ request: ClientRequest, waiting: Duration) async throws(Failure) -> HTTPResponse {
-        let start = ContinuousClock.now
+    private func sendInRounds(
+        _ request: ClientRequest, since start: ContinuousClock.Instant, waiting: Duration
+    ) async throws(Failure) -> HTTPResponse {
         let limit = Duration.milliseconds(options.callTimeoutMilliseconds)
-        let deadline = start + waiting + (hasFailed ? min(limit, Self.shortTimeout) : limit)
+        // One attempt is always made, so that a failure has its cause.
+        let deadline = max(start + waiting + (hasFailed ? min(limit, Self.shortTimeout) : limit), .now + .seconds(0.25))
         var attemptTimeout =
             connections.count == 1 ? limit : min(Self.firstAttemptTimeout, (deadline - start) / connections.count)
         var failures = [Int: Failure]()

@@ -28,6 +28,8 @@ struct ClientArguments: ParsableArguments {
     var json = false
 
     static let defaultTimeout = 20
+    /// The variables that apply while a command line is parsed. A hook parses its entry's with those of the entry.
+    @TaskLocal static var environment = ProcessInfo.processInfo.environment
 
     @Option(name: .long, help: "Timeout of a request in seconds, including retries.")
     var timeout = ClientArguments.defaultTimeout
@@ -64,10 +66,9 @@ struct ClientArguments: ParsableArguments {
         guard connection != "" else { throw ValidationError("--connection is empty; give the name of a connection") }
         guard ifLease != "" else { throw ValidationError("--if-lease is empty; give NAME/TOKEN") }
         store = try StoreConnection(
-            .init(endpoints: endpoints, connection: connection, certificates: certs, apiKey: apiKey, lease: ifLease))
-        guard (1...3600).contains(timeout) else {
-            throw ValidationError("--timeout must be 1 to 3600 seconds (got \(timeout))")
-        }
+            .init(endpoints: endpoints, connection: connection, certificates: certs, apiKey: apiKey, lease: ifLease),
+            environment: Self.environment)
+        try require("--timeout", timeout, in: 1...3600, "seconds")
         do {
             _ = try store.nodes()
         } catch {
@@ -78,6 +79,11 @@ struct ClientArguments: ParsableArguments {
     /// - Parameter agentID: sent with every request; nil sends none.
     func client(agentID: String? = nil) throws(EndpointError) -> MemoryClient {
         MemoryClient(endpoints: try store.nodes(), options: options(agentID: agentID))
+    }
+
+    /// Returns a command for the id of a memory, which names the store if this command line did.
+    func command(_ words: [String]) -> String {
+        (endpoints ?? connection ?? certs == nil ? StoreConnection() : store).command(words)
     }
 
     func options(agentID: String?) -> ClientOptions {

@@ -2,7 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
-import TestCertificates
+import TestFiles
 import TestSupport
 import Testing
 

@@ -1,23 +1,15 @@
 import Client
 import ClusterTools
 import Foundation
-import TestCertificates
+import TestFiles
 import Testing
 
 /// `mneme serve` with a certificate and a client allowlist, tested with `curl`.
 @Suite(.serialized) struct TLSEndToEndTests {
-    private func withDirectory(_ body: (String) async throws -> Void) async throws {
-        let root = FileManager.default.temporaryDirectory.appending(path: "mneme-tls-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: root, withIntermediateDirectories: true)
-        // A failed removal only leaves files in the system's temporary directory.
-        defer { try? FileManager.default.removeItem(at: root) }
-        try await body(root.path)
-    }
-
     @Test func `a node accepts TLS clients only if they are on its allowlist`() async throws {
         let made = try await TestCertificates.made()
         let list = try await made.write("# curl\r\n\(made.fingerprint(of: made.client))\r\n", to: "clients.list")
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let node = try await SingleNode.start(
                 data: root + "/data", output: root + "/node.log",
                 [
@@ -44,7 +36,7 @@ import Testing
 
     @Test func `a node runs without system CA certificates, and its https webhooks fail with a reason`() async throws {
         let made = try await TestCertificates.made()
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let subscriber = try await SingleNode.start(
                 data: root + "/subscriber", output: root + "/subscriber.log",
                 [
@@ -77,7 +69,7 @@ import Testing
 
     @Test func `a mismatched certificate and key prevent a start, and nothing is written`() async throws {
         let made = try await TestCertificates.made()
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let ending = try await SingleNode.runUntilExit(
                 data: root + "/data", output: root + "/node.log",
                 ["--tls-cert", made.server.certificate, "--tls-key", made.client.key])

@@ -3,7 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import Posix
-import TestCertificates
+import TestFiles
 import TestSupport
 import Testing
 

@@ -2,7 +2,7 @@ import Client
 import Foundation
 import JSON
 import Posix
-import TestCertificates
+import TestFiles
 import TestSupport
 import Testing
 

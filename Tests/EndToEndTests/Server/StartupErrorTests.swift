@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import Posix
+import TestFiles
 import Testing
 
 /// The errors with which `mneme serve` refuses to start. A refused start must not change any file.
@@ -21,17 +22,8 @@ import Testing
         return data
     }
 
-    private func withDirectory(_ body: (String) async throws -> Void) async throws {
-        let directory = try TemporaryDirectory(prefix: "mneme-refusal")
-        do { try await body(directory.path) } catch {
-            try directory.remove()
-            throw error
-        }
-        try directory.remove()
-    }
-
     @Test func `a data directory of another node, cluster or membership is rejected with the reason`() async throws {
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let data = try await usedDirectory(root)
             let other = try await serve(
                 ["--data-dir", data, "--port", "0", "--cluster-id", "another"], output: root + "/cluster.log")
@@ -68,7 +60,7 @@ import Testing
     }
 
     @Test func `a flipped bit in the log is reported with its file and offset, and nothing is changed`() async throws {
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let data = try await usedDirectory(root)
             let name = try #require(
                 FileManager.default.contentsOfDirectory(atPath: data + "/log").first { $0.hasSuffix(".log") })
@@ -87,7 +79,7 @@ import Testing
     }
 
     @Test func `an open file limit that is too low is reported with its value`() async throws {
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let (exit, text) = try await MnemeProcess.run(
                 ["serve", "--data-dir", root + "/few", "--port", "0"], shell: #"ulimit -n 200; exec "$0" "$@""#)
             #expect(exit == .code(1) && text.contains("the open file limit is 200"), "\(text)")
@@ -95,7 +87,7 @@ import Testing
     }
 
     @Test func `contradictory flags are rejected before anything is opened`() async throws {
-        try await withDirectory { root in
+        try await TestDirectory.use { root in
             let data = root + "/never"
             let missing = try await serve(
                 ["--data-dir", data, "--node-id", "4", "--peer", "1=127.0.0.1:1", "--peer", "2=127.0.0.1:2"],

@@ -8,9 +8,11 @@ usage: connections.py [CASE…]
 import http.server
 import json
 import re
+import socket
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -82,6 +84,7 @@ def printed_commands_erase_what_they_name(sandbox: Sandbox) -> None:
         assert [space for space in before if space not in spaces(node)] == sorted(case["erased_spaces"]), case
         commands = re.findall(r"run: (.*)", done.stderr)
         assert len(commands) == len(case["similar_namespaces"] + case["similar_spaces"]), done.stderr
+        assert done.stderr.count("(records: 1, spaces: 1)") == len(case["similar_spaces"]), done.stderr
         before = spaces(node)
         for command in commands:
             subprocess.run(
@@ -108,8 +111,37 @@ def one_cause_has_one_message(sandbox: Sandbox) -> None:
         assert len(messages) == 1 and cause in min(messages), messages
 
 
+def a_hook_has_the_directories_of_its_entry(sandbox: Sandbox) -> None:
+    node = start_node(sandbox)
+    node.store("Never push without asking", "Never push without asking", namespace="global")
+    sandbox.environment["XDG_CONFIG_HOME"] = str(sandbox.home / "elsewhere")
+    sandbox.run("connection", "add", "work", f"--endpoints={node.endpoint}")
+    sandbox.run("mcp", "install", "--client=claude", "--connection=work")
+    del sandbox.environment["XDG_CONFIG_HOME"]
+    event = {"hook_event_name": "SessionStart", "session_id": "s", "padding": "x" * 200_000}
+    done = subprocess.run(
+        [sandbox.mneme, "mcp", "hook", "--client=claude", "--timeout=60"], input=json.dumps(event),
+        env=sandbox.environment, cwd=sandbox.home, capture_output=True, text=True)
+    assert "Never push without asking" in done.stdout, done
+
+
+def a_hung_node_costs_a_relay_one_timeout(sandbox: Sandbox) -> None:
+    """The project's lookup and the call share the time. The bound is what the two would take in a row."""
+    subprocess.run(["git", "init", "--quiet", "shop"], env=sandbox.environment, cwd=sandbox.home, check=True)
+    call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "list", "arguments": {}}}
+    with socket.create_server(("127.0.0.1", 0)) as hung:
+        start = time.monotonic()
+        done = subprocess.run(
+            [sandbox.mneme, "mcp", "--profile=agent", "--timeout=3", f"--endpoints=127.0.0.1:{hung.getsockname()[1]}"],
+            input=json.dumps(call) + "\n", env=sandbox.environment, cwd=sandbox.home / "shop", capture_output=True,
+            text=True)
+        assert "cannot reach the memory store" in done.stdout, done
+        assert time.monotonic() - start < 6
+
+
 CASES: list[Callable[[Sandbox], None]] = [
     a_child_keeps_the_saved_key_from_other_servers, printed_commands_erase_what_they_name, one_cause_has_one_message,
+    a_hook_has_the_directories_of_its_entry, a_hung_node_costs_a_relay_one_timeout,
 ]
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 
 @testable import Raft
@@ -9,7 +10,7 @@ struct DirectoryRebuildTests {
     private static let cluster = testIdentity.clusterID
 
     /// Creates a data directory for node 1 with a non-empty log and a file in `store/`.
-    private func usedDirectory(_ directory: borrowing TemporaryDirectory) throws -> String {
+    private func usedDirectory(_ directory: TestDirectory) throws -> String {
         let path = directory.path + "/node"
         let disk = try PosixDisk(path: path + "/log")
         let log = try makeLog(on: disk, count: 5)
@@ -35,7 +36,7 @@ struct DirectoryRebuildTests {
 
     @Test("the old directory is renamed unchanged, and the new one has a new id and incarnation")
     func rebuilds() throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = try usedDirectory(directory)
         let before = try files(path)
         let outcome = try rebuild(path)
@@ -51,7 +52,7 @@ struct DirectoryRebuildTests {
 
     @Test("a directory can be rebuilt repeatedly, with a corrupt meta file, an empty segment or no log")
     func anyDamage() throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = try usedDirectory(directory)
         try Data("nonsense".utf8).write(to: URL(fileURLWithPath: path + "/log/meta"))
         let first = try rebuild(path + "/")
@@ -69,7 +70,7 @@ struct DirectoryRebuildTests {
 
     @Test(arguments: ["log", "store"])
     func `a subdirectory linked to another disk is quarantined on that disk`(_ part: String) throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = try usedDirectory(directory)
         let (log, store) = (try files(path + "/log"), try files(path + "/store"))
         let volume = directory.path + "/volume"
@@ -87,7 +88,7 @@ struct DirectoryRebuildTests {
 
     @Test("a rebuild that is interrupted after any step gives the same result when repeated")
     func resumes() throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = try usedDirectory(directory)
         // 1. Only the rename was done.
         #expect(try DirectoryQuarantine.run(path) == path + ".damaged-1")
@@ -109,7 +110,7 @@ struct DirectoryRebuildTests {
 
     @Test("bug 9: the old id, another cluster and a directory in use are rejected before anything is moved")
     func refusals() throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = try usedDirectory(directory)
         let before = try files(path)
         guard case .invalidRequest = logError({ () throws(LogError) in _ = try rebuild(path, node: 1) }) else {

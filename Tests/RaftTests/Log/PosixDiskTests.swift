@@ -1,23 +1,16 @@
 import Foundation
 import Simulator
+import TestFiles
 import Testing
 
 @testable import Raft
-
-/// A directory that is removed when the test ends.
-struct TemporaryDirectory: ~Copyable {
-    let path = FileManager.default.temporaryDirectory.appendingPathComponent("mneme-\(UUID().uuidString)").path
-    deinit {
-        do { try FileManager.default.removeItem(atPath: path) } catch { print("left behind: \(path): \(error)") }
-    }
-}
 
 /// Tests `PosixDisk`, and compares the in-memory `MemoryDisk` with it.
 @Suite("Disks")
 struct PosixDiskTests {
     @Test("a log on a real directory survives reopening")
     func realLog() throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = directory.path + "/a/b"
         do {
             let log = try makeLog(on: try PosixDisk(path: path), count: 100, bytes: 120)
@@ -35,7 +28,7 @@ struct PosixDiskTests {
 
     @Test("a spare may be prepared on other threads while the log is written")
     func spareBesideAppends() async throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let disk = try PosixDisk(path: directory.path)
         let log = try makeLog(on: disk, count: 1)
         let preparing = Task.detached {
@@ -53,7 +46,7 @@ struct PosixDiskTests {
 
     @Test("a directory in use is rejected with its path until its lock is released")
     func locking() throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let path = directory.path
         var first: PosixDisk? = try PosixDisk(path: path)
         #expect(first?.path == path)
@@ -85,7 +78,7 @@ struct PosixDiskTests {
 
     @Test("the real disk and the in-memory disk behave the same", arguments: [false, true])
     func sameBehaviour(isReal: Bool) throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let disk: any Disk = isReal ? try PosixDisk(path: directory.path) : MemoryDisk()
         func number(_ body: () throws(DiskError) -> Void) -> Int32? {
             do throws(DiskError) {

@@ -1,5 +1,6 @@
 import Foundation
 import Simulator
+import TestFiles
 import Testing
 
 @testable import Raft
@@ -57,7 +58,7 @@ import Testing
     }
 
     @Test func `a spare with other bytes near its end is replaced`() async throws {
-        let directory = TemporaryDirectory()
+        let directory = try TestDirectory()
         let disk = try PosixDisk(path: directory.path)
         let options = smallOptions(segmentBytes: 64 << 10)
         let log = try makeLog(on: disk, count: 1, options: options)

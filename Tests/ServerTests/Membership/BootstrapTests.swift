@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import Raft
 import RaftTCP
+import TestFiles
 import Testing
 import TextFormats
 
@@ -139,16 +140,8 @@ struct BootstrapTests {
         return directory.identity
     }
 
-    private func withDirectory(_ body: (String) throws -> Void) throws {
-        let root = NSTemporaryDirectory() + "mneme-founding-" + UUID().uuidString
-        defer {
-            do { try FileManager.default.removeItem(atPath: root) } catch { Issue.record("\(error)") }
-        }
-        try body(root)
-    }
-
-    @Test func `a directory that has never voted takes another id, name and list of members`() throws {
-        try withDirectory { root in
+    @Test func `a directory that has never voted takes another id, name and list of members`() async throws {
+        try await TestDirectory.use { root in
             _ = try reconcile(root, flags(["1=h:1", "2=h:2", "4=h:3"], name: "typo"), nil)
             let first = try openLog(root)
             #expect(try reconcile(root, flags(["1=h:1", "2=h:2", "4=h:3"]), nil) == [], "omitted flags change nothing")
@@ -168,8 +161,8 @@ struct BootstrapTests {
         }
     }
 
-    @Test func `after a vote, other initial members are refused and new addresses are adopted`() throws {
-        try withDirectory { root in
+    @Test func `after a vote, other initial members are refused and new addresses are adopted`() async throws {
+        try await TestDirectory.use { root in
             #expect(try reconcile(root, flags(["1=h:1", "2=h:2"]), nil) == [])
             try openLog(root, voting: true)
             #expect(try reconcile(root, flags(), nil) == [])
@@ -202,8 +195,8 @@ struct BootstrapTests {
         #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/log").sorted() == before)
     }
 
-    @Test func `once a configuration is replicated, it takes precedence over --peer`() throws {
-        try withDirectory { root in
+    @Test func `once a configuration is replicated, it takes precedence over --peer`() async throws {
+        try await TestDirectory.use { root in
             _ = try reconcile(root, flags(["1=h:1", "2=h:2"]), nil)
             let members = [Member(id: NodeID(1), address: "h:1"), Member(id: NodeID(4), address: "h:4")]
             let replicated = Configuration(members: members, voters: [NodeID(1), NodeID(4)])
@@ -225,9 +218,9 @@ struct BootstrapTests {
         }
     }
 
-    @Test func `a new --advertise address is saved and used at later starts`() throws {
+    @Test func `a new --advertise address is saved and used at later starts`() async throws {
         for isJoining in [false, true] {
-            try withDirectory { root in
+            try await TestDirectory.use { root in
                 let first = BootstrapRecord.Member(id: 1, address: PeerAddress(host: "h", port: 1))
                 let own = PeerAddress(host: "h", port: 2)
                 let members = isJoining ? [first] : [first, BootstrapRecord.Member(id: 2, address: own)]

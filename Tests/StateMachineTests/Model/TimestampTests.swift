@@ -1,5 +1,6 @@
 import CSQLite
 import Foundation
+import TestFiles
 import Testing
 
 import struct RaftCore.SplitMix64
@@ -56,7 +57,7 @@ import struct RaftCore.SplitMix64
 
     @Test func `random instants round-trip and agree with SQLite's Julian day`() throws {
         var random = SplitMix64(seed: 5)
-        let directory = try TemporaryDirectory()
+        let directory = try TestDirectory()
         let database = try Database(path: directory.path + "/x.db", mode: .readWrite, cacheBytes: 1 << 20)
         for _ in 0..<2_000 {
             let instant = Int64.random(in: Int64.min...Int64.max, using: &random)

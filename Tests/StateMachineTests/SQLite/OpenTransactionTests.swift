@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestFiles
 import Testing
 
 @testable import MnemeStore
@@ -146,7 +147,7 @@ import Testing
             let text = String(repeating: "round\(round) ", count: 2_000)
             try test.apply((0..<300).map { envelope(.store(storing("big\($0 * 7 % 150)", content: text + "\($0)"))) })
             // A copy of the files has no shared memory, so SQLite has to trust the frames and their checksums alone.
-            let copy = try TemporaryDirectory()
+            let copy = try TestDirectory()
             try FileManager.default.removeItem(atPath: copy.path)
             try FileManager.default.copyItem(atPath: test.directory.path, toPath: copy.path)
             try FileManager.default.removeItem(atPath: copy.path + "/generation-1/state.db-shm")

@@ -1,6 +1,7 @@
 import CSQLite
 import Foundation
 import Synchronization
+import TestFiles
 import Testing
 
 @testable import MnemeStore
@@ -84,7 +85,7 @@ import Testing
         _ = try reference.store.apply(batch)
         let after = try reference.dump()
         let (test, _) = try CrashTests.prepared()
-        let copies = try TemporaryDirectory()
+        let copies = try TestDirectory()
         let copier = FileCopier(from: test.directory.path, to: copies.path)
         try copier.during(try CrashTests.database(test)) { _ = try test.store.apply(batch) }
         copier.copy()  // after COMMIT
@@ -205,7 +206,7 @@ import Testing
     }
 
     @Test func `the store opens after a crash during creation of the first generation`() throws {
-        let directory = try TemporaryDirectory()
+        let directory = try TestDirectory()
         try FileManager.default.createDirectory(
             atPath: directory.path + "/generation-1", withIntermediateDirectories: true)
         try Data().write(to: URL(fileURLWithPath: directory.path + "/generation-1/state.db"))

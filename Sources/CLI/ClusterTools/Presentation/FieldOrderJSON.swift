@@ -13,25 +13,8 @@ public enum FieldOrderJSON {
         let others = memory.fields.members.map(\.key).filter { !order.contains($0) }
         let lines = (order + others).compactMap { key -> String? in
             guard let value = memory.fields[key] else { return nil }
-            return "  \(JSONValue.string(key).text): \(indented(value, level: 1))"
+            return "  \(JSONValue.string(key).text): " + value.pretty.replacing("\n", with: "\n  ")
         }
         return "{\n" + lines.joined(separator: ",\n") + "\n}"
-    }
-
-    private static func indented(_ value: JSONValue, level: Int) -> String {
-        let inner = String(repeating: "  ", count: level + 1)
-        let outer = String(repeating: "  ", count: level)
-        switch value {
-        case .array(let elements) where !elements.isEmpty:
-            let lines = elements.map { inner + indented($0, level: level + 1) }
-            return "[\n" + lines.joined(separator: ",\n") + "\n\(outer)]"
-        case .object(let object) where !object.isEmpty:
-            let lines = object.members.map { member in
-                "\(inner)\(JSONValue.string(member.key).text): \(indented(member.value, level: level + 1))"
-            }
-            return "{\n" + lines.joined(separator: ",\n") + "\n\(outer)}"
-        case .array, .object, .null, .bool, .integer, .unsigned, .double, .string:
-            return value.text
-        }
     }
 }

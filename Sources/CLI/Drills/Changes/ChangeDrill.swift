@@ -1,12 +1,13 @@
 import Client
 import ClusterTools
+import Foundation
 import Posix
 
 /// Changes a cluster's membership or version step by step while it is under load.
 ///
 /// The drill runs real processes and always cleans up the processes and their directories. It fails if a read failed or
 /// returned a wrong value, or if an acknowledged write was lost or duplicated.
-struct ChangeDrill: Sendable {
+public struct ChangeDrill: Sendable {
     /// The cluster size, executable and steps of one particular drill.
     struct Plan: Sendable {
         /// Used in the names of the directory, the cluster and the memories.
@@ -21,41 +22,47 @@ struct ChangeDrill: Sendable {
     }
 
     let plan: Plan
-    let options: ChangeDrillOptions
+    let options: DrillOptions
     private let console = Console()
 
-    init(plan: Plan, options: ChangeDrillOptions) {
-        self.plan = plan
-        self.options = options
+    /// Two nodes join, two are removed (including the leader), and one is replaced.
+    public static func membership(_ options: DrillOptions) -> ChangeDrill {
+        let plan = Plan(name: "membership", initialMembers: 5, joiners: 3, executable: SystemText.ownExecutable()) {
+            (context, ended) async throws(ToolError) in try await MembershipScenario(context: context).play(ended)
+        }
+        return ChangeDrill(plan: plan, options: options)
     }
 
-    /// - Returns: The exit code: 0 on success, 1 on any violation or error, or 128 plus the signal number if
-    ///   interrupted.
-    func run() async -> Int32 {
-        let directory: TemporaryDirectory
-        let cluster: LocalCluster
-        do throws(ToolError) {
-            directory = try TemporaryDirectory(prefix: "mneme-\(plan.name)")
+    /// Three nodes are upgraded to this build one by one, so that two builds temporarily run in one cluster.
+    public static func upgrade(from before: String, _ options: DrillOptions) throws(ToolError) -> ChangeDrill {
+        let after = SystemText.ownExecutable()
+        guard FileManager.default.isExecutableFile(atPath: before) else {
+            throw ToolError("\(before) is not an executable file")
+        }
+        guard !FileManager.default.contentsEqual(atPath: before, andPath: after) else {
+            throw ToolError("\(before) is the same build as \(after); the drill needs two different builds")
+        }
+        let plan = Plan(name: "upgrade", initialMembers: 3, joiners: 0, executable: before) {
+            (context, ended) async throws(ToolError) in
+            try await UpgradeScenario(context: context, before: before, after: after).play(ended)
+        }
+        return ChangeDrill(plan: plan, options: options)
+    }
+
+    /// Runs the drill, prints its report and returns the exit code.
+    public func run() async -> Int32 {
+        await DrillCluster.run("mneme-\(plan.name)", keeps: options.keepsDirectory) { directory in
             let layout = try ClusterLayout(
-                nodes: plan.initialMembers, joiners: plan.joiners, directory: directory.path,
+                nodes: plan.initialMembers, joiners: plan.joiners, directory: directory,
                 clusterID: "\(plan.name) drill", basePort: nil)
-            cluster = LocalCluster(layout: layout, executable: plan.executable, embeds: false)
-        } catch {
-            Console.error(block: "Error: \(error)")
-            return 1
+            return LocalCluster(layout: layout, executable: plan.executable, embeds: false)
+        } drill: {
+            await drill($0)
+        } report: { outcome in
+            console.line(options.printsJSON ? outcome.report.json.text : "\n" + outcome.report.summary)
+            if let failure = outcome.failure { Console.error(block: "Error: \(failure)") }
+            return outcome.failure == nil && outcome.report.passed ? 0 : 1
         }
-        let (outcome, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
-            await self.drill(cluster)
-        }
-        await cluster.stopAll()
-        Demo.clean(directory, keeps: options.keepsDirectory, console: console)
-        if let signal {
-            Console.error("interrupted; all nodes are stopped")
-            return 128 + signal
-        }
-        console.line(options.printsJSON ? outcome.report.json.text : "\n" + outcome.report.summary)
-        if let failure = outcome.failure { Console.error(block: "Error: \(failure)") }
-        return outcome.failure == nil && outcome.report.passed ? 0 : 1
     }
 
     private struct Outcome: Sendable {
@@ -124,12 +131,7 @@ struct ChangeDrill: Sendable {
         let endpoints = nodes.current.map { cluster.layout.members[$0].endpoint }
         let report = await ClusterVerifier(endpoints).verify(
             acknowledged: ledger.acknowledged, unacknowledgedTitles: ledger.unacknowledgedTitles)
-        var violations = report.violations.map(\.description)
-        if ledger.acknowledged.contains(where: { $0.entityTag == nil }) {
-            violations.append(
-                "BLIND: an acknowledgement carried no version, so duplicated writes could not be detected")
-        }
-        return violations
+        return report.violations.map(\.description) + ledger.uncheckable
     }
 
     private func request(_ number: Int) -> StoreRequest {

@@ -36,37 +36,17 @@ public struct FreshnessDrill: Sendable {
     private static let roundsPerLine = 100
 
     private let options: Options
-    private let executable: String
     private let console = Console()
 
-    public init(options: Options, executable: String = SystemText.ownExecutable()) {
-        self.options = options
-        self.executable = executable
-    }
+    public init(options: Options) { self.options = options }
 
     /// Runs the drill and prints its report.
     /// - Returns: The exit code: 0 on success, 1 on any fault or error, or 128 plus the signal number if interrupted.
     public func run() async -> Int32 {
         guard options.endpoints.isEmpty else { return exitCode(reporting: await drill(nil)) }
-        let temporary: TemporaryDirectory?
-        let cluster: LocalCluster
-        do throws(ToolError) {
-            temporary = options.directory == nil ? try TemporaryDirectory(prefix: "mneme-freshness") : nil
-            cluster = try prepare(in: temporary?.path)
-        } catch {
-            Console.error(block: "Error: \(error)")
-            return 1
-        }
-        let (outcome, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
-            await self.drill(cluster)
-        }
-        await cluster.stopAll()
-        if let temporary { Demo.clean(temporary, keeps: options.keepsDirectory, console: console) }
-        if let signal {
-            Console.error("interrupted; all nodes are stopped")
-            return 128 + signal
-        }
-        return exitCode(reporting: outcome)
+        return await DrillCluster.run(
+            "mneme-freshness", in: options.directory, keeps: options.keepsDirectory, layout: prepare,
+            drill: { await drill($0) }, report: exitCode)
     }
 
     private func exitCode(reporting outcome: Result<FreshnessReport, ToolError>) -> Int32 {
@@ -81,15 +61,14 @@ public struct FreshnessDrill: Sendable {
     }
 
     /// Lays out the cluster. Its nodes use an embedding model if this machine has one.
-    private func prepare(in temporary: String?) throws(ToolError) -> LocalCluster {
-        let directory = temporary ?? options.directory ?? "."
+    private func prepare(in directory: String) throws(ToolError) -> LocalCluster {
         // Memories from an earlier run have the same titles, so stores would update them instead of creating new ones.
         guard !FileManager.default.fileExists(atPath: "\(directory)/node-1") else {
             throw ToolError("\(directory) already holds a cluster; the drill needs a new directory")
         }
         let layout = try ClusterLayout(
             nodes: options.nodes, directory: directory, clusterID: "freshness drill", basePort: nil)
-        return LocalCluster(layout: layout, executable: executable)
+        return LocalCluster(layout: layout, executable: SystemText.ownExecutable())
     }
 
     private func drill(_ cluster: LocalCluster?) async -> Result<FreshnessReport, ToolError> {

@@ -29,6 +29,13 @@ public final class WriteLedger: Sendable {
     public init() {}
 
     public var acknowledged: [AcknowledgedMemory] { state.withLock { $0.acknowledged } }
+
+    /// The violation to report if the acknowledgements cannot show a duplicated write.
+    var uncheckable: [String] {
+        acknowledged.contains { $0.entityTag == nil }
+            ? ["BLIND: an acknowledgement carried no version, so duplicated writes could not be detected"] : []
+    }
+
     public var count: Int { state.withLock { $0.acknowledged.count } }
     /// The titles of writes whose outcome is unknown.
     public var unacknowledgedTitles: Set<String> { state.withLock { $0.unacknowledgedTitles } }

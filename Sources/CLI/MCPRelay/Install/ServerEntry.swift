@@ -157,6 +157,6 @@ public struct ServerEntry: Sendable {
 
     private var argumentList: String { "[\(arguments.map(Self.quoted).joined(separator: ", "))]" }
 
-    /// Quotes text as a JSON string, which is also a valid TOML string.
-    static func quoted(_ text: String) -> String { JSONValue.string(text).text }
+    /// Quotes text as a JSON string that is also a valid TOML string, which must escape DEL too.
+    static func quoted(_ text: String) -> String { JSONValue.string(text).text.escapedLine }
 }

@@ -14,7 +14,7 @@ struct CertsCommand: ParsableCommand {
         var days = CertificateFolder.daysDefault
 
         func validate() throws {
-            guard (1...36_500).contains(days) else { throw ValidationError("--days must be 1 to 36500 (got \(days))") }
+            try require("--days", days, in: 1...36_500)
             guard !directory.isEmpty else { throw ValidationError("--directory must not be empty") }
         }
     }
@@ -41,9 +41,7 @@ struct CertsCommand: ParsableCommand {
         @OptionGroup var common: Common
 
         func validate() throws {
-            guard (0...50).contains(spareIDs) else {
-                throw ValidationError("--spare-ids must be 0 to 50 (got \(spareIDs))")
-            }
+            try require("--spare-ids", spareIDs, in: 0...50)
         }
 
         func run() throws {

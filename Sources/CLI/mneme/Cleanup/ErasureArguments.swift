@@ -30,9 +30,7 @@ struct ErasureArguments: ParsableArguments {
     private var isWaiting: Bool { !noWait && wait > 0 }
 
     func validate() throws {
-        guard (0...86_400).contains(wait) else {
-            throw ValidationError("--wait must be 0 to 86400 seconds (got \(wait))")
-        }
+        try require("--wait", wait, in: 0...86_400, "seconds")
     }
 
     func connect() async throws -> MemoryClient {

@@ -50,12 +50,16 @@ struct NamespaceErasure {
         var commands = lists.flatMap { $0.texts("similar_namespaces") }.map {
             ("the namespace \($0)", store.command(["erase", "--namespace=" + $0]))
         }
+        // In a fleet, several shards can have a part of one prefix.
+        let sizes = lists.flatMap { zip($0.rows("similar_spaces"), $0.rows("similar_sizes")) }
         for labels in lists.flatMap({ $0.rows("similar_spaces") }) {
+            let sum = { (key: String) in sizes.filter { $0.0 == labels }.map { $0.1.integer(key) }.reduce(0, +) }
+            let size = sum("spaces") == 0 ? "" : " (records: \(sum("records")), spaces: \(sum("spaces")))"
             let space = RecordsCommand.Space(labels: labels.arrayValue?.compactMap(\.stringValue) ?? []).text
             // A dash would begin an option, and JSON spells a control character more plainly than a shell.
             let argument = space.utf8.starts(with: "-".utf8) || space.escapedLine != space ? labels.text : space
-            commands.append(
-                ("the records in \(space)", store.command(["records", "erase", argument, "--subtree", "--labels"])))
+            let command = store.command(["records", "erase", argument, "--subtree", "--labels"])
+            commands.append(("the records in \(space)\(size)", command))
         }
         var shown = Set<[UInt8]>()
         for (place, command) in commands where shown.insert(Array(command.utf8)).inserted {

@@ -15,15 +15,13 @@ struct ChangeDrillFlags: ParsableArguments {
     var keep = false
 
     func validate() throws {
-        guard (1...256).contains(writers) else { throw ValidationError("--writers must be 1 to 256 (got \(writers))") }
-        guard (1...256).contains(readers) else { throw ValidationError("--readers must be 1 to 256 (got \(readers))") }
-        guard (1...100_000).contains(writes) else {
-            throw ValidationError("--writes must be 1 to 100000 (got \(writes))")
-        }
+        try require("--writers", writers, in: 1...256)
+        try require("--readers", readers, in: 1...256)
+        try require("--writes", writes, in: 1...100_000)
     }
 
-    var options: ChangeDrillOptions {
-        ChangeDrillOptions(
+    var options: DrillOptions {
+        DrillOptions(
             writers: writers, readers: readers, writesPerStep: writes, printsJSON: json, keepsDirectory: keep)
     }
 }
@@ -44,8 +42,7 @@ struct MembershipDrillCommand: AsyncParsableCommand {
     @OptionGroup var flags: ChangeDrillFlags
 
     func run() async throws {
-        let code = await MembershipDrill(options: flags.options).run()
-        if code != ExitStatus.success { throw ExitCode(code) }
+        try end(with: await ChangeDrill.membership(flags.options).run())
     }
 }
 
@@ -67,7 +64,6 @@ struct UpgradeDrillCommand: AsyncParsableCommand {
     @OptionGroup var flags: ChangeDrillFlags
 
     func run() async throws {
-        let code = await UpgradeDrill(options: flags.options, before: from).run()
-        if code != ExitStatus.success { throw ExitCode(code) }
+        try end(with: await ChangeDrill.upgrade(from: from, flags.options).run())
     }
 }

@@ -20,14 +20,11 @@ struct DemoCommand: AsyncParsableCommand {
     var keep = false
 
     func validate() throws {
-        guard (60...100_000).contains(memories) else {
-            throw ValidationError("--memories must be 60 to 100000 (got \(memories))")
-        }
+        try require("--memories", memories, in: 60...100_000)
     }
 
     func run() async throws {
-        let code = await Demo(options: Demo.Options(memories: memories, keepsDirectory: keep)).run()
-        if code != ExitStatus.success { throw ExitCode(code) }
+        try end(with: await Demo(memories: memories, keepsDirectory: keep).run())
     }
 }
 
@@ -63,19 +60,14 @@ struct KillLeaderCommand: AsyncParsableCommand {
     var keep = false
 
     func validate() throws {
-        guard (1...1000).contains(repetitions) else {
-            throw ValidationError("--repetitions must be 1 to 1000 (got \(repetitions))")
-        }
-        guard (1...256).contains(writers) else { throw ValidationError("--writers must be 1 to 256 (got \(writers))") }
-        guard (1...100_000).contains(writes) else {
-            throw ValidationError("--writes must be 1 to 100000 (got \(writes))")
-        }
+        try require("--repetitions", repetitions, in: 1...1000)
+        try require("--writers", writers, in: 1...256)
+        try require("--writes", writes, in: 1...100_000)
     }
 
     func run() async throws {
-        let options = KillLeaderDrill.Options(
-            repetitions: repetitions, writers: writers, writesPerPhase: writes, printsJSON: json, keepsDirectory: keep)
-        let code = await KillLeaderDrill(options: options).run()
-        if code != ExitStatus.success { throw ExitCode(code) }
+        let options = DrillOptions(
+            writers: writers, readers: 0, writesPerStep: writes, printsJSON: json, keepsDirectory: keep)
+        try end(with: await KillLeaderDrill(killCount: repetitions, options: options).run())
     }
 }

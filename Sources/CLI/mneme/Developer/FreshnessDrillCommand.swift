@@ -40,13 +40,9 @@ struct FreshnessDrillCommand: AsyncParsableCommand {
     var keep = false
 
     func validate() throws {
-        guard (1...10_000_000).contains(rounds) else {
-            throw ValidationError("--rounds must be 1 to 10000000 (got \(rounds))")
-        }
-        guard (2...9).contains(nodes) else { throw ValidationError("--nodes must be 2 to 9 (got \(nodes))") }
-        guard (1...256).contains(clients) else {
-            throw ValidationError("--clients must be 1 to 256 (got \(clients))")
-        }
+        try require("--rounds", rounds, in: 1...10_000_000)
+        try require("--nodes", nodes, in: 2...9)
+        try require("--clients", clients, in: 1...256)
     }
 
     func run() async throws {
@@ -61,7 +57,6 @@ struct FreshnessDrillCommand: AsyncParsableCommand {
             options.run.client = store.options()
             guard options.endpoints.count >= 2 else { throw ValidationError("--against needs at least two nodes") }
         }
-        let code = await FreshnessDrill(options: options).run()
-        if code != ExitStatus.success { throw ExitCode(code) }
+        try end(with: await FreshnessDrill(options: options).run())
     }
 }

@@ -47,9 +47,7 @@ struct MeasureCommand: AsyncParsableCommand {
         var directory = "./mneme-measure"
 
         func validate() throws {
-            guard (1...1_000_000).contains(memories) else {
-                throw ValidationError("--memories must be 1 to 1000000 (got \(memories))")
-            }
+            try require("--memories", memories, in: 1...1_000_000)
         }
 
         func run() throws {
@@ -80,10 +78,8 @@ struct MeasureCommand: AsyncParsableCommand {
         var directory = "./mneme-measure"
 
         func validate() throws {
-            guard (1...1_000_000).contains(rows) else {
-                throw ValidationError("--rows must be 1 to 1000000 (got \(rows))")
-            }
-            guard (1...4_096).contains(batch) else { throw ValidationError("--batch must be 1 to 4096 (got \(batch))") }
+            try require("--rows", rows, in: 1...1_000_000)
+            try require("--batch", batch, in: 1...4_096)
         }
 
         func run() throws {

@@ -23,12 +23,8 @@ struct MeasureRecallCommand: ParsableCommand {
     var fill = false
 
     func validate() throws {
-        guard (100...5_000_000).contains(memories) else {
-            throw ValidationError("--memories must be 100 to 5000000 (got \(memories))")
-        }
-        guard (10...100_000).contains(questions) else {
-            throw ValidationError("--questions must be 10 to 100000 (got \(questions))")
-        }
+        try require("--memories", memories, in: 100...5_000_000)
+        try require("--questions", questions, in: 10...100_000)
     }
 
     func run() throws {

@@ -121,7 +121,7 @@ struct StoreSubcommand: AsyncParsableCommand {
                 print(await Self.document(request, receipt, cluster).text)
             } else {
                 MemoryOutput.stored(id: receipt.id, tier: receipt.tier, namespace: receipt.namespace)
-                for note in await Self.notes(on: receipt, cluster) { Console.error("note: \(note)") }
+                for note in await notes(on: receipt, cluster) { Console.error("note: \(note)") }
             }
             MemoryOutput.warn(receipt.warning)
             if let title { MemoryOutput.warn(await Self.warning(ofTitle: title, in: namespace, cluster)) }
@@ -141,9 +141,9 @@ struct StoreSubcommand: AsyncParsableCommand {
     }
 
     /// Says whether the store replaced a text, and when the memory expires.
-    private static func notes(on receipt: StoreReceipt, _ cluster: MemoryClient) async -> [String] {
+    private func notes(on receipt: StoreReceipt, _ cluster: MemoryClient) async -> [String] {
         let version = receipt.entityTag.flatMap { Int($0.filter(\.isNumber)) }
-        let keeping = "'mneme promote \(receipt.id)' keeps it"
+        let keeping = "'\(client.command(["promote", receipt.id]))' keeps it"
         var versions: [VersionRecord] = []
         do throws(ClientError) {
             let page = try await cluster.history(id: receipt.id, before: version.map { $0 + 1 }, limit: 2)
@@ -158,7 +158,8 @@ struct StoreSubcommand: AsyncParsableCommand {
         }
         var notes: [String] = []
         if let earlier = versions.dropFirst().first, earlier.memory.content != stored.content {
-            notes.append("this replaced another text with the same title; 'mneme revert \(receipt.id)' brings it back")
+            let command = client.command(["revert", receipt.id])
+            notes.append("this replaced another text with the same title; '\(command)' brings it back")
         }
         if let expiry = stored.fields["expires_at"]?.stringValue {
             notes.append("this memory expires at \(expiry.replacing(/\.\d+/, with: "")); \(keeping)")

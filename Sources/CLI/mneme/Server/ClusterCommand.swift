@@ -46,17 +46,14 @@ struct ClusterUpCommand: AsyncParsableCommand {
     func validate() throws {
         guard nodes == 3 || nodes == 5 else { throw ValidationError("--nodes must be 3 or 5 (got \(nodes))") }
         let portMax = 65_535 - ClusterLayout.raftPortOffset - nodes + 1
-        guard (1...portMax).contains(basePort) else {
-            throw ValidationError("--base-port must be 1 to \(portMax) (got \(basePort))")
-        }
+        try require("--base-port", basePort, in: 1...portMax)
     }
 
     func run() async throws {
         var options = ClusterUp.Options(nodes: nodes, directory: directory, basePort: basePort)
         options.certificates = tls.certificates
         let up = try ClusterUp(options: options, serveArguments: serveArguments)
-        let code = await up.run()
-        if code != ExitStatus.success { throw ExitCode(code) }
+        try end(with: await up.run())
     }
 }
 

@@ -27,12 +27,8 @@ struct FederationFlags: ParsableArguments {
         guard quorumWrites >= 0 else {
             throw ValidationError("--quorum-writes must be at least 0 (got \(quorumWrites))")
         }
-        guard (1...3_600_000).contains(quorumTimeoutMs) else {
-            throw ValidationError("--quorum-timeout-ms must be 1 to 3600000 (got \(quorumTimeoutMs))")
-        }
-        guard (0...86_400).contains(catchupIntervalSecs) else {
-            throw ValidationError("--catchup-interval-secs must be 0 to 86400 (got \(catchupIntervalSecs))")
-        }
+        try require("--quorum-timeout-ms", quorumTimeoutMs, in: 1...3_600_000)
+        try require("--catchup-interval-secs", catchupIntervalSecs, in: 0...86_400)
         _ = try peers()
     }
 

@@ -52,16 +52,12 @@ struct FleetCommands: ParsableCommand {
         var serveArguments: [String] = []
 
         func validate() throws {
-            guard (1...LocalFleet.shardsMax).contains(shards) else {
-                throw ValidationError("--shards must be 1 to \(LocalFleet.shardsMax) (got \(shards))")
-            }
+            try require("--shards", shards, in: 1...LocalFleet.shardsMax)
             guard [1, 3, 5].contains(nodes) else { throw ValidationError("--nodes must be 1, 3 or 5 (got \(nodes))") }
             guard !directory.isEmpty else { throw ValidationError("--directory must name a directory") }
             guard regions?.commaParts.isEmpty != true else { throw ValidationError("--regions must name a region") }
             let portMax = 65_535 - ClusterLayout.raftPortOffset - shards * nodes + 1
-            guard (1...portMax).contains(basePort) else {
-                throw ValidationError("--base-port must be 1 to \(portMax) (got \(basePort))")
-            }
+            try require("--base-port", basePort, in: 1...portMax)
         }
 
         func run() async throws {
@@ -69,8 +65,7 @@ struct FleetCommands: ParsableCommand {
             options.certificates = tls.certificates
             let fleet = try LocalFleet(
                 shards: shards, options: options, regions: regions?.commaParts ?? [], serveArguments: serveArguments)
-            let code = await ClusterUp(fleet).run()
-            if code != ExitStatus.success { throw ExitCode(code) }
+            try end(with: await ClusterUp(fleet).run())
         }
     }
 

@@ -11,15 +11,9 @@ struct ListenerFlags: ParsableArguments {
     var maxConnections: Int?
 
     func validate() throws {
-        if let probePort, !(1...65_535).contains(probePort) {
-            throw ValidationError("--probe-port must be 1 to 65535 (got \(probePort))")
-        }
-        guard (0...300).contains(shutdownDelay) else {
-            throw ValidationError("--shutdown-delay must be 0 to 300 seconds (got \(shutdownDelay))")
-        }
-        if let maxConnections, !(16...1_000_000).contains(maxConnections) {
-            throw ValidationError("--max-connections must be 16 to 1000000 (got \(maxConnections))")
-        }
+        try require("--probe-port", probePort, in: 1...65_535)
+        try require("--shutdown-delay", shutdownDelay, in: 0...300, "seconds")
+        try require("--max-connections", maxConnections, in: 16...1_000_000)
     }
 
     func fill(_ configuration: inout ServeConfiguration) {

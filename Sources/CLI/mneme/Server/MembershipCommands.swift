@@ -11,7 +11,7 @@ struct ChangeArguments: ParsableArguments {
     @OptionGroup var client: ClientArguments
 
     func validate() throws {
-        guard (0...600).contains(wait) else { throw ValidationError("--wait must be 0 to 600 seconds (got \(wait))") }
+        try require("--wait", wait, in: 0...600, "seconds")
     }
 
     var waitMilliseconds: Int64 { Int64(wait) * 1000 }
@@ -214,7 +214,7 @@ struct TransferCommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func validate() throws {
-        guard (1...600).contains(wait) else { throw ValidationError("--wait must be 1 to 600 seconds (got \(wait))") }
+        try require("--wait", wait, in: 1...600, "seconds")
     }
 
     func run() async throws {

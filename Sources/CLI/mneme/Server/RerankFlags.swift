@@ -26,12 +26,8 @@ struct RerankFlags: ParsableArguments {
         if let rerank, RerankerChoice.Use(rawValue: rerank.lowercased()) == nil {
             throw ValidationError("--rerank must be on, request or off (got '\(rerank)')")
         }
-        if let rerankCandidates, !(1...100).contains(rerankCandidates) {
-            throw ValidationError("--rerank-candidates must be 1 to 100 (got \(rerankCandidates))")
-        }
-        if let rerankBudgetMs, !(1...10_000).contains(rerankBudgetMs) {
-            throw ValidationError("--rerank-budget-ms must be 1 to 10000 (got \(rerankBudgetMs))")
-        }
+        try require("--rerank-candidates", rerankCandidates, in: 1...100)
+        try require("--rerank-budget-ms", rerankBudgetMs, in: 1...10_000)
     }
 
     var choice: RerankerChoice {

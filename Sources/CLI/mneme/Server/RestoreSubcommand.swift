@@ -63,9 +63,7 @@ struct RestoreSubcommand: ParsableCommand {
         if let clusterID, clusterID.isEmpty || clusterID.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
             throw ValidationError("--cluster-id must have at least one byte and no control characters")
         }
-        if let nodeID, !(1...Self.nodeIDMax).contains(nodeID) {
-            throw ValidationError("--node-id must be 1 to \(Self.nodeIDMax) (got \(nodeID))")
-        }
+        try require("--node-id", nodeID, in: 1...Self.nodeIDMax)
         if standalone, rehearsal { throw ValidationError("give either --standalone or --rehearsal") }
         var status = stat()
         let exists = stat(source, &status) == 0

@@ -111,12 +111,8 @@ struct ServeCommand: AsyncParsableCommand {
             throw ValidationError(
                 "--log-level '\(logLevel)' is not one of trace debug info notice warning error critical")
         }
-        guard (1...86_400).contains(gcInterval) else {
-            throw ValidationError("--gc-interval must be 1 to 86400 seconds (got \(gcInterval))")
-        }
-        if let archiveMaxDays, !(1...36_500).contains(archiveMaxDays) {
-            throw ValidationError("--archive-max-days must be 1 to 36500 (got \(archiveMaxDays))")
-        }
+        try require("--gc-interval", gcInterval, in: 1...86_400, "seconds")
+        try require("--archive-max-days", archiveMaxDays, in: 1...36_500)
         guard listener.probePort != port else { throw ValidationError("--probe-port must differ from --port") }
         guard electionTimeoutMs >= 50 else { throw ValidationError("--election-timeout-ms must be at least 50") }
         guard join == nil || discoveryFlags.discover == nil else {

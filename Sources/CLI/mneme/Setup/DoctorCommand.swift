@@ -40,7 +40,7 @@ struct DoctorCommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func validate() throws {
-        guard (1...65_535).contains(port) else { throw ValidationError("--port must be 1 to 65535 (got \(port))") }
+        try require("--port", port, in: 1...65_535)
     }
 
     func run() async throws {

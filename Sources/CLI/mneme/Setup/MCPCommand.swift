@@ -56,7 +56,7 @@ struct MCPCommand: ParsableCommand {
                 destination: try destination(),
                 options: client.options(agentID: agentId ?? environment["AI_MEMORY_AGENT_ID"]),
                 legacyDatabase: legacy.database(flag: db),
-                model: profile == .agent ? nil : legacy.languageModel(for: offer.tier),
+                model: profile == .agent ? nil : legacy.languageModel(for: offer.tier), store: client.store,
                 changeOfStore: { [store = client.store] in try store.changeOfDefault() })
             await relay.run()
         }

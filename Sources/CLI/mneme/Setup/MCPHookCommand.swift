@@ -28,6 +28,8 @@ extension MCPCommand {
         @Option(help: "Seconds after which the hook gives up.") var timeout = Hook.defaultTimeout
 
         private static let defaultTimeout = 2.0
+        /// In the event of a hook that has restarted in the entry's environment, the arguments of that entry.
+        private static let entryKey = "mneme_entry_arguments"
         /// Tells the user that a conversation starts without memories. It is set while such a start waits for the store.
         private static let reportFailure = Mutex<(@Sendable (String) -> Void)?>(nil)
 
@@ -51,7 +53,7 @@ extension MCPCommand {
             let name = event["hook_event_name"]?.stringValue
             guard let (name, action) = client.hookEvents.first(where: { $0.name == name }) else { return }
             let directory = (event["workspace_roots"]?.arrayValue?.first ?? event["cwd"])?.stringValue ?? "."
-            let server = try adoptEntry(in: directory)
+            let server = try server(for: event, in: directory)
             let environment = ProcessInfo.processInfo.environment
             // A finished worktree may be gone by now.
             let candidates = [Checkout.namedDirectory(environment)].compactMap { $0 } + Checkout.ancestry(of: directory)
@@ -107,7 +109,8 @@ extension MCPCommand {
         private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notice: String?) {
             if let namespace = server.namespace { return (namespace, nil) }
             async let described = Checkout()
-            let resolver = ProjectResolver(try server.destination(), options: server.client.options(agentID: nil))
+            let resolver = ProjectResolver(
+                try server.destination(), options: server.client.options(agentID: nil), store: server.client.store)
             try await resolver.connect()
             let checkout = await described
             let project = try await resolver.project(of: checkout, to: .read)
@@ -134,18 +137,27 @@ extension MCPCommand {
             if !output.isEmpty { Console.write(output.text + "\n") }
         }
 
-        /// Returns the arguments of the client's entry. The hook takes on its whole environment, as `mneme mcp` has it,
-        /// because an entry may also set proxies, certificate authorities and directories.
-        private func adoptEntry(in directory: String) throws -> Serve {
-            let environment = ProcessInfo.processInfo.environment
-            let file = ClientFile(client, path: file ?? client.paths(environment)[0])
-            let started = environment[client == .gemini ? "GEMINI_PROJECT_DIR" : "CLAUDE_PROJECT_DIR"]
-            let directories = [started, directory].compactMap { $0 }
-            if let (entry, withheld) = try file.startedEntry(environment, in: directories), entry.intermediary == nil {
-                for variable in withheld { unsetenv(variable) }
-                for (variable, value) in entry.environment { setenv(variable, value, 1) }
-                if let server = try Serve.installed(as: entry.arguments) { return server }
-                if let server = try CommandRoute(entry.arguments).parse() as? Serve { return server }
+        /// Returns the command of the client's entry, with the store that `mneme mcp` has there.
+        private func server(for event: JSONValue, in directory: String) throws -> Serve {
+            if let server = try event[Self.entryKey]?.arrayValue.flatMap({ try Serve.of($0.compactMap(\.stringValue)) })
+            {
+                return server
+            }
+            let own = ProcessInfo.processInfo.environment
+            let file = ClientFile(client, path: file ?? client.paths(own)[0])
+            let directories = [own[client == .gemini ? "GEMINI_PROJECT_DIR" : "CLAUDE_PROJECT_DIR"], directory]
+            if let (entry, withheld) = try file.startedEntry(own, in: directories.compactMap(\.self)),
+                entry.intermediary == nil
+            {
+                let environment = own.filter { !withheld.contains($0.key) }.merging(entry.environment) { $1 }
+                // An entry may also set proxies, certificate authorities and directories, which apply to a whole process.
+                let names = (withheld + entry.environment.keys).filter { !StoreConnection.variables.contains($0) }
+                if names.contains(where: { environment[$0] != own[$0] }) {
+                    let input = event.adding(Self.entryKey, .strings(entry.arguments))
+                    try ProcessRestart.run(environment: environment, input: input.encoded())
+                }
+                let server = try ClientArguments.$environment.withValue(environment) { try Serve.of(entry.arguments) }
+                if let server { return server }
             }
             throw ToolError(
                 "\(file.path) has no entry that starts `mneme mcp`; run: mneme mcp install --client \(client)")
@@ -200,11 +212,11 @@ extension MCPCommand.Hook {
 }
 
 extension MCPCommand.Serve {
-    /// Reads the arguments of the usual entries, because ArgumentParser would delay each prompt. Returns nil for any others.
-    fileprivate static func installed(as words: [String]) throws -> Self? {
+    /// Reads the arguments of an entry, and the usual ones without ArgumentParser, which would delay each prompt.
+    fileprivate static func of(_ words: [String]) throws -> Self? {
         guard words.count == 3, words.starts(with: ["mcp", "--profile"]),
             let profile = ServerCapabilities.Profile(argument: words[2])
-        else { return nil }
+        else { return try CommandRoute(words).parse() as? Self }
         var server = Self()
         server.profile = profile
         server.namespace = nil

@@ -98,7 +98,7 @@ struct ProjectCommand: ParsableCommand {
 
 extension ClientArguments {
     func projectResolver() async throws -> ProjectResolver {
-        ProjectResolver(.cluster(try await memoryEndpoints()), options: options(agentID: nil))
+        ProjectResolver(.cluster(try await memoryEndpoints()), options: options(agentID: nil), store: store)
     }
 
     /// Returns the namespace that a command writes to: the given one, or else the project's.

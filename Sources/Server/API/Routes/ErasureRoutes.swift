@@ -86,7 +86,11 @@ enum ErasureRoutes {
             "similar_namespaces": .strings(value.similar.namespaces),
             "similar_spaces": .array(value.similar.spaces.map { .strings($0.labels) }),
         ]
-        let document = lists.adding("label_shards", value.labelShards.map { .strings($0) })
+        let sizes = value.similar.sizes.map {
+            ["spaces": .count($0.spaces), "records": .count($0.records)] as JSONValue
+        }
+        let document = lists.adding("similar_sizes", sizes.isEmpty ? nil : .array(sizes)).adding(
+            "label_shards", value.labelShards.map { .strings($0) })
         return found.response(200, document.adding("warning", value.warning.map(JSONValue.string)))
     }
 
@@ -155,6 +159,7 @@ private enum Shapes {
         "derived": .texts.described("Other memories that were made from them."), "warning?": .text,
         "similar_namespaces?": .texts.described("Other spellings of the namespace that still have a text."),
         "similar_spaces?": Shape.list(.texts).described("Prefixes of other records that may be of the same person."),
+        "similar_sizes?": Shape.list(["spaces": .integer, "records": .integer]).described("What each prefix holds."),
         "label_shards?": labelShards,
     ]
 

@@ -5,6 +5,8 @@ public struct SimilarPlaces: Sendable {
 
     public var namespaces: [String] = []
     public var spaces: [RecordSpace] = []
+    /// How much an erasure of each of `spaces` would remove.
+    public var sizes: [(spaces: Int, records: Int)] = []
     /// The scopes of Pydantic AI's conversations, in roots that also hold those of other people.
     public var scopes: [(root: RecordSpace, scope: String)] = []
     public var warning: String?
@@ -17,6 +19,7 @@ public struct SimilarPlaces: Sendable {
         let spaces = try reader.spaces(resembling: root)
         self.namespaces = Array(namespaces.prefix(Self.countMax))
         self.spaces = Array(spaces.prefix(Self.countMax))
+        sizes = try self.spaces.map(reader.size)
         scopes = try reader.conversationScopes(resembling: root).filter { found in
             !spaces.contains { found.root.labels.starts(with: $0.labels) }
         }

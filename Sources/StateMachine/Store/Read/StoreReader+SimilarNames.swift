@@ -59,6 +59,15 @@ extension StoreReader {
         return found
     }
 
+    /// Counts the spaces with a prefix and their records, including those that have expired but are still stored.
+    public func size(ofSpacesBelow prefix: RecordSpace) throws(StoreError) -> (spaces: Int, records: Int) {
+        let sql = "SELECT count(*), total(count) FROM record_spaces WHERE path >= ?1 AND path < ?2"
+        let size = try database.row(sql, [.blob(prefix.path), .blob(prefix.path + [0xFF])]) {
+            (Int($0.int64(0)), Int($0.int64(1)))
+        }
+        return size ?? (0, 0)
+    }
+
     /// Returns the scopes of Pydantic AI's conversations that spell the root or its last part, with the adapter's root.
     /// All scopes share their spaces, so the scope is only in the keys of one space, which begin with it as JSON.
     public func conversationScopes(resembling root: String) throws(StoreError) -> [(root: RecordSpace, scope: String)] {

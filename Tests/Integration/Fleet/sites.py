@@ -2,9 +2,11 @@
 import json
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any
 
-from manual import Site, passed, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Recovery"))
+from manual import Site, passed, until  # noqa: E402
 
 
 def serve(site: Site, name: str, machine: int, *flags: str) -> "subprocess.Popen[bytes]":

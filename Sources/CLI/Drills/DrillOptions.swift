@@ -1,15 +1,13 @@
-/// Load and output options for the membership and upgrade drills.
-public struct ChangeDrillOptions: Hashable, Sendable {
+/// Load and output options of the drills that write continuously.
+public struct DrillOptions: Hashable, Sendable {
     public var writers: Int
     public var readers: Int
     /// The number of writes that must be acknowledged between two steps.
     public var writesPerStep: Int
     public var printsJSON: Bool
     public var keepsDirectory: Bool
-    public init(
-        writers: Int = 8, readers: Int = 5, writesPerStep: Int = 200, printsJSON: Bool = false,
-        keepsDirectory: Bool = false
-    ) {
+
+    public init(writers: Int, readers: Int, writesPerStep: Int, printsJSON: Bool, keepsDirectory: Bool) {
         self.writers = writers
         self.readers = readers
         self.writesPerStep = writesPerStep
