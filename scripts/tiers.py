@@ -56,6 +56,9 @@ SCRIPTS = {
     "python-adapters": (
         "release", "scripts/python-environment && .build/python/bin/pytest --quiet " + " ".join(ADAPTER_FILES)),
     "import-recipes": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Manual/other_stores.py'),
+    "several-machines": (
+        "push",
+        'SSHD=$(scripts/ssh-server) MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Manual/several_machines.py'),
     "other-stores": (
         "release",
         "python3 -m venv .build/other-stores && "

@@ -12,8 +12,14 @@ public protocol ImportSource {
     var leftOut: [String] { get }
     /// Descriptions of possible problems with the source.
     var warnings: [String] { get }
+    /// Whether it is an export of Mneme.
+    var isOwnExport: Bool { get }
     /// Returns the next rows of a table, or an empty array when there are no more.
     mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue]
+}
+
+extension ImportSource {
+    public var isOwnExport: Bool { false }
 }
 
 /// The tables in the order of import. Their raw values are the keys in the request.
@@ -41,6 +47,7 @@ struct JSONImportSource: ImportSource {
     var spool: RecordSpool?
     let leftOut: [String]
     let warnings: [String] = []
+    let isOwnExport: Bool
 
     init(_ bytes: [UInt8], path: String) throws(ToolError) {
         let value: JSONValue
@@ -71,7 +78,14 @@ struct JSONImportSource: ImportSource {
         for table in ImportTable.allCases {
             if let list = value[table.rawValue]?.arrayValue, !list.isEmpty { found[table] = list }
         }
+        // The node gets memories and archive in separate requests.
+        let live = Set(memories.compactMap { $0["id"] })
+        found[.archived] = found[.archived]?.map { row in
+            let isForgotten = !live.contains(row["id"] ?? .null) && row["archive_reason"] != "ttl_expired"
+            return isForgotten ? row.adding("is_forgotten", true) : row
+        }
         rows = found
+        isOwnExport = value["format_version"] != nil
         leftOut = (value.objectValue?.members ?? []).compactMap { member in
             guard ImportTable(rawValue: member.key) == nil, let list = member.value.arrayValue, !list.isEmpty else {
                 return nil

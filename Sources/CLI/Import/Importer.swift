@@ -69,6 +69,8 @@ public struct Importer: Sendable {
     private let onConflict: String?
     /// Whether to leave out what was deleted, erased or archived in the cluster.
     public var skipsRemoved = false
+    /// Whether a row that wins also lowers priority and confidence.
+    public var replacesRank = false
     /// The start of the node's note on a row that `skipsRemoved` left out.
     package static let skippedOnRequest = "skipped ("
 
@@ -217,6 +219,7 @@ public struct Importer: Sendable {
     ) async throws(ToolError) -> [(String, String)] {
         var body = Array(#"{"\#(table.rawValue)":["#.utf8) + batch.rows + "]".utf8
         if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
+        if replacesRank, table == .memories { body += #","replaces_rank":true"#.utf8 }
         if let version { body += #","format_version":\#(version)"#.utf8 }
         body += "}".utf8
         let request = ClientRequest(

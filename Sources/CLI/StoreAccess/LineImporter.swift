@@ -30,6 +30,7 @@ package struct LineImporter {
         self.progress = progress
         importer = Importer(store.endpoints, onConflict: onConflict ?? "skip", options: store.options)
         importer.skipsRemoved = skipsRemoved
+        importer.replacesRank = true
     }
 
     /// - Parameter defaultNamespace: Called at most once, for the first row that has no namespace.

@@ -64,6 +64,7 @@ public final class Federation: Sendable {
 
     /// Replicates with the peers whenever this node is the leader, until the task is cancelled.
     public func run() async {
+        logger.notice("federation sends the memories of every namespace to the peers, but no records, keys or history")
         var hasLogged = false
         while !Task.isCancelled {
             if let index = leadsSince() {

@@ -32,6 +32,7 @@ package struct PeerCatchUp: Sendable {
         let address = peer.address
         var lastFullPass = ContinuousClock.now
         var failures = 0
+        var hasExplained = false
         await Task.pause(for: .seconds(options.firstCatchUpSeconds))
         while !Task.isCancelled {
             let isFullPass = ContinuousClock.now - lastFullPass > Self.fullPassInterval
@@ -41,6 +42,10 @@ package struct PeerCatchUp: Sendable {
                 if let warning = result.warning { logger.warning("peer \(address) \(warning)") }
                 if let through = result.through { recorder.add(.init(address: address, pulledThrough: through)) }
                 failures = 0
+                if !hasExplained, peer.client.kind.isMneme {
+                    hasExplained = true
+                    explainOneWayLink(logger)
+                }
             } catch {
                 guard !Task.isCancelled else { return }
                 health.pullFailed(address)
@@ -50,6 +55,17 @@ package struct PeerCatchUp: Sendable {
             }
             await Task.pause(for: .seconds(options.catchUpSeconds))
         }
+    }
+
+    /// A store without an id has no peers. Whether any other store names this one is unknown.
+    private func explainOneWayLink(_ logger: Logger) {
+        let hasNoPeers = peer.client.kind.storeID == nil
+        logger.log(
+            level: hasNoPeers ? .warning : .notice,
+            """
+            peer \(peer.address) is a Mneme store\(hasNoPeers ? " without peers" : ""): its corrections and removals \
+            arrive here only if it names this store in its own --quorum-peers
+            """)
     }
 
     /// Reads and merges all pages.
@@ -66,12 +82,17 @@ package struct PeerCatchUp: Sendable {
             peer.client, sender: peer.sender, since: fromBeginning ? nil : state?.pulledThrough,
             extraMilliseconds: Self.pageMilliseconds)
         while let page = try await pages.next() {
-            merged(try await merge(page, acked: state?.acked ?? 0))
+            merged(try await merge(withoutRefusedRows(page), acked: state?.acked ?? 0))
             if let first = page.refusals.first {
                 peer.notice("refused \(page.refusals.count) invalid rows of peer \(peer.address), such as \(first)")
             }
             if let instant = page.latest.flatMap({ Timestamp.parse($0) }) { newest = max(newest ?? instant, instant) }
             state = try await persistedState()
+        }
+        if peer.client.kind == .legacy,
+            try await !peer.read({ reader throws(StoreError) in try reader.hasLegacyPeer() })
+        {
+            try await commit(PushCommand(sender: peer.address, at: Timestamp.text(nanoseconds: peer.nowNanoseconds())))
         }
         guard let newest else { return (nil, pages.warning) }
         // Cap the position by the local clock, because a peer's timestamp may lie in the future.
@@ -88,6 +109,32 @@ package struct PeerCatchUp: Sendable {
         try await peer.read { [address = peer.address] (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
+    }
+
+    private func commit(_ command: PushCommand) async throws(PeerFailure) {
+        let now = Timestamp.parse(command.at) ?? peer.nowNanoseconds()
+        do throws(ServiceError) { try await peer.service.commit(.push(command), atNanoseconds: now) } catch {
+            throw PeerFailure(description: "cannot write the peer's rows to this store: \(error)")
+        }
+    }
+
+    /// Keeps the texts of erased and purged memories out of the log, and has their removals sent again.
+    private func withoutRefusedRows(_ page: PeerPageReader.Page) async throws(PeerFailure) -> PeerPageReader.Page {
+        guard peer.client.kind.isMneme else { return page }
+        let refused = try await peer.read { reader throws(StoreError) in
+            try reader.refusedRows(among: page.rows, revivals: page.revivals)
+        }
+        if refused.isEmpty { return page }
+        let at = Timestamp.text(nanoseconds: peer.nowNanoseconds())
+        var command = PushCommand(sender: peer.address, origin: peer.address, at: at)
+        // The id only marks the sender as a Mneme store, and one without peers gives none.
+        command.storeID = page.storeID.flatMap { Validation.agentID($0) == nil ? $0 : nil } ?? "unknown"
+        command.revivalTimes = Array(refused.prefix(CommandLimits.idsMax))
+        try await commit(command)
+        let ids = Set(refused.map(\.id))
+        var rest = page
+        rest.rows.removeAll { ids.contains($0.id) }
+        return rest
     }
 
     /// Proposes the rows that would change something.
@@ -122,9 +169,7 @@ package struct PeerCatchUp: Sendable {
                 command.storeID = storeID
                 command.revivalTimes = Array(page.revivals.filter { ids.contains($0.id) }.prefix(part.count))
             }
-            do throws(ServiceError) { try await peer.service.commit(.push(command), atNanoseconds: now) } catch {
-                throw PeerFailure(description: "cannot write the peer's rows to this store: \(error)")
-            }
+            try await commit(command)
             rest = rest.dropFirst(part.count)
         }
         guard !rows.isEmpty else { return 0 }

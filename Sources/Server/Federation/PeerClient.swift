@@ -26,6 +26,7 @@ package final class PeerClient: Sendable {
         /// A Mneme store. The id is nil for earlier releases and for stores that have no peers configured.
         case mneme(storeID: String?)
 
+        var isMneme: Bool { if case .mneme = self { true } else { false } }
         /// The id by which the peer's own changes can be recognized here.
         var storeID: String? { if case .mneme(let storeID) = self { storeID } else { nil } }
     }

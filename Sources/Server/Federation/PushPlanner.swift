@@ -94,6 +94,7 @@ package struct PushPlanner: Sendable {
 
     private func transmit(_ page: [PushItem]) async throws(PeerFailure) -> Sent {
         let remoteRows = try await identifyPeer(for: page)
+        let page = page.filter { !$0.isPurge || peer.client.kind.isMneme }
         switch peer.client.kind {
         case .mneme(let storeID?):
             let origin = Change.origin(ofStore: storeID)
@@ -137,8 +138,8 @@ package struct PushPlanner: Sendable {
         // Deleting a row is safe only at a v0.6.3 node, so the kind is confirmed each time.
         if rows.contains(where: \.isOutdatedAtPeer) { return try await peer.rows(of: rows) }
         let known = peer.client.kind
-        guard known.storeID == nil, !rows.isEmpty || known == .unknown && items.contains(where: { $0.relayedAt != nil })
-        else { return [:] }
+        let dependsOnKind = items.contains { $0.relayedAt != nil || $0.isPurge }
+        guard known.storeID == nil, !rows.isEmpty || known == .unknown && dependsOnKind else { return [:] }
         return try await peer.rows(of: rows, pagesMax: Self.relayPagesMax)
     }
 

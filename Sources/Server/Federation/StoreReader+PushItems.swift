@@ -64,7 +64,9 @@ extension StoreReader {
 
     /// The item for a deletion or an archiving.
     func removalItem(_ list: PushList, _ change: Change) throws(StoreError) -> PushItem {
-        var item = PushItem.text(list, change, change.id)
+        let removal = try heldRemoval(of: change.id)
+        var item = PushItem.text(removal == .purgedByAge ? .archives : list, change, change.id)
+        item.isPurge = removal ?? .erased != .erased
         item.presenceTime = list == .deletions ? try presenceTime(of: change.id) : try archivingTime(of: change.id)
         return item
     }
@@ -224,8 +226,9 @@ extension StoreReader {
                 "entity_id": .string(change.id),
             ]
             return [PushItem(.aliases, change, id: "\(change.id) \(change.other ?? "")", json: json.encoded())]
-        // Each store does its own garbage collection, purging and vote counting.
-        case .expired, .purged, .erased, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
+        case .purged: return try heldRemoval(of: change.id) == .purged ? [removalItem(.deletions, change)] : []
+        // Each store does its own garbage collection and vote counting.
+        case .expired, .erased, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
         // Federation covers only memories.
         case .recordPut, .recordDeleted, .recalled, .movedIn, .movedOut, .handover: return []
         }

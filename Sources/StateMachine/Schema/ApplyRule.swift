@@ -48,4 +48,8 @@ extension ApplyRule {
 
     /// The store notes when a purge or an erasure leaves the audit log. See `TrimmedRemovals`.
     package static let notesTrimmedRemovals = removals
+    /// Erasures and purges hold against other Mneme stores. See `HeldRemoval`.
+    package static let removalsHold = removals
+    /// An import with the option `replacesRank` can lower priority and confidence.
+    static let importSetsRank = removals
 }

@@ -39,7 +39,11 @@ package enum SchemaStep: Int64, CaseIterable {
         case .facts: (FeatureLevel.facts, [.accesses], [AccessCounts.definition])
         case .mergeFixes: (FeatureLevel.mergeFixes, [.deletedTexts], Table.deletedTextDefinitions)
         case .portableJSON: (FeatureLevel.portableJSON, [], [])
-        case .removals: (FeatureLevel.removals, [.trimmedRemovals], [TrimmedRemovals.definition])
+        case .removals:
+            (
+                FeatureLevel.removals, [.trimmedRemovals, .legacyPeer],
+                [TrimmedRemovals.definition, Table.legacyPeerDefinition]
+            )
         }
     }
 }

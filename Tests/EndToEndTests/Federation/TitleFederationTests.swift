@@ -55,6 +55,34 @@ import Testing
         }
     }
 
+    /// Without a new text, the late relay brings the deleted memory back to the node (S32) until Mneme gets the deletion.
+    @Test(arguments: [true, false]) func `a relay that arrives after the deletion loses no new text`(
+        storesAgain: Bool
+    )
+        async throws
+    {
+        try await Mesh.run(.init(peers: 1, quorum: 1, catchUpSeconds: 1)) { mesh in
+            let client = mesh.client
+            let peer = mesh.peers[0]
+            try peer.setPeers([])
+            try await client.waitUntilPeersHaveAll()
+            peer.inject(PeerFault(.gate))
+            let old = try await peer.remember("plan", "old")
+            try await client.push("memories", [try #require(peer.memory(old)).json])
+            _ = try await peer.call("DELETE", "/api/v1/memories/\(old)")
+            let expected = storesAgain ? [try await peer.remember("plan", "new"): "new"] : [:]
+            peer.inject(nil)
+            try await waitUntil("the relay") { peer.pushSummaries.contains { $0.list == "memories" } }
+            try await client.waitUntilPeersHaveAll()
+            #expect(peer.rows.mapValues(\.content) == (storesAgain ? expected : [old: "old"]))
+            try await client.push("memories", peer.memories.filter { $0.id != old }.map(\.json))
+            try await client.push("deletions", [.string(old)])
+            try await waitUntil("both have only the new text") {
+                try await client.texts() == expected && peer.rows.mapValues(\.content) == expected
+            }
+        }
+    }
+
     @Test(arguments: [false, true])
     func `a title swap keeps the contents, both in the stream and in a full copy`(isCopied: Bool) async throws {
         try await Self.withPeer { client, peer in

@@ -887,6 +887,7 @@ class CorrectingAndForgetting(OwnNode):
         new = self.node.correct(old, "The office is in Graz")
         page = self.open(self.node.url, f"memories?id={new}")
         self.press("Forget")
+        self.sees("Without it, The office is in Bonn is current again")
         self.examine("forget")
         self.press("Forget")
         self.sees("choose Restore here or under Archive")
@@ -897,6 +898,12 @@ class CorrectingAndForgetting(OwnNode):
         self.press("Restore")
         self.press("Restore")
         expect(page.locator(f".row[data-id='{old}'] .outdated")).to_contain_text(new[:8])
+
+    def test_the_list_marks_a_pin(self):
+        self.node.store("Lantern")
+        pinned = self.node.store("Anchor", priority=10)
+        page = self.open(self.node.url, "memories")
+        expect(page.locator(".row", has_text="pinned")).to_have_attribute("data-id", pinned)
 
     def test_a_memory_that_is_already_gone_is_not_called_forgotten(self):
         memory_id = self.node.store("Lantern")

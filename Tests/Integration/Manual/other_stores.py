@@ -75,6 +75,7 @@ class Recipes(unittest.TestCase):
     def setUp(self):
         self.sandbox = self.enterContext(Sandbox())
         self.enterContext(contextlib.chdir(self.sandbox.home))
+        Path("examples").symlink_to(ROOT / "examples")
         self.cluster = Cluster(self.sandbox, [[], [], []])
         self.sandbox.environment["MNEME_ENDPOINTS"] = self.cluster.endpoints
         self.sandbox.environment["PATH"] = f"{Path(self.sandbox.mneme).parent}:{self.sandbox.environment['PATH']}"

@@ -142,10 +142,12 @@ struct ErasureArguments: ParsableArguments {
             print("  not erased: \(id), which was derived from it and may contain its text or metadata")
         }
         // The command may also have erased the memory that this erasure made current.
-        let warning = report.document["warning"]?.stringValue?.replacing(/[^.]* (\S+) is current again[^.]*\. ?/) {
-            erased.contains(String($0.1)) ? "" : $0.0
+        for line in report.document.warningLines {
+            let warning = line.replacing(/[^.]* (\S+) is current again[^.]*\. ?/) {
+                erased.contains(String($0.1)) ? "" : $0.0
+            }
+            if !warning.isEmpty { MemoryOutput.warn(warning) }
         }
-        MemoryOutput.warn(warning == "" ? nil : warning)
     }
 
     private func showRemainder(of newest: ErasureReport, _ cluster: MemoryClient, isStatus: Bool) async {
@@ -161,4 +163,9 @@ struct ErasureArguments: ParsableArguments {
             }
         }
     }
+}
+
+extension JSONValue {
+    /// The warning of an erasure has a line for each peer.
+    var warningLines: [String] { string("warning").unicodeScalars.split(separator: "\n").map(String.init) }
 }

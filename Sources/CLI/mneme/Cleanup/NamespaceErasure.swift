@@ -36,7 +36,7 @@ struct NamespaceErasure {
         for id in all("derived").subtracting(all("ids")).sorted() {
             MemoryOutput.warn("not erased: \(id), which was derived from an erased memory")
         }
-        for list in lists { MemoryOutput.warn(list["warning"]?.stringValue) }
+        for line in lists.flatMap(\.warningLines) { MemoryOutput.warn(line) }
         warnOfSimilarPlaces(in: lists, of: arguments.client.store)
         let isEmpty = all("ids").isEmpty && records == 0
         if isEmpty, all("moved").isEmpty {

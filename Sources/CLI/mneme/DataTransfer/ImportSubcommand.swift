@@ -62,6 +62,10 @@ struct ImportSubcommand: AsyncParsableCommand {
                 guard namespace == nil else { throw ToolError("--namespace is for JSON Lines; an export has its own") }
                 var importer = Importer(endpoints, onConflict: onConflict, options: options(agentID: agentID))
                 importer.skipsRemoved = skipRemoved
+                importer.replacesRank = source.isOwnExport
+                if source.isOwnExport, !isJSON {
+                    progress.note("note: an export carries no removals, so the import removes nothing here")
+                }
                 report = try await importer.run(source, cleansRows: true) { table, sent, total in
                     progress.show(table, done: sent, of: total, .rows)
                 }

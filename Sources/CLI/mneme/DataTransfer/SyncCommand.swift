@@ -38,6 +38,7 @@ struct SyncCommand: AsyncParsableCommand {
             let sync = FileSync(
                 endpoints: try await client.memoryEndpoints(), options: client.options(agentID: agent),
                 agentID: trustSource ? nil : agent)
+            if !client.json { Console.error("note: a sync covers every namespace, and carries no removals") }
             let report = try await sync.run(path: file, direction, isDryRun: dryRun)
             Console.write((client.json ? report.json.text : report.text) + "\n")
             for row in report.refused { Console.error("left out: \(row)") }

@@ -16,10 +16,13 @@ struct SyncDaemonCommand: AsyncParsableCommand {
         discussion: """
             mneme sync-daemon --peers http://old-a:9077,http://old-b:9077 --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
+            It copies the memories of every namespace in both directions, also with a Mneme server, but no correction \
+            or removal. To share one memory between your machines, see the guide "Several machines".
+
             In each cycle it pulls from every peer and then pushes to it, until Ctrl-C. The --state file records which \
             version of each memory was sent to each cluster and peer. Keep that file, so that a restart neither \
-            repeats work nor brings back deleted memories. Deletions are not propagated. Certificates of HTTPS peers \
-            are verified unless --insecure-skip-server-verify is given.
+            repeats work nor brings back deleted memories. Certificates of HTTPS peers are verified \
+            unless --insecure-skip-server-verify is given.
             """)
 
     @Option(
@@ -56,6 +59,9 @@ struct SyncDaemonCommand: AsyncParsableCommand {
     func run() async throws {
         do {
             let daemon = try SyncDaemon(try options()) { Console.error("mneme sync-daemon: \($0)") }
+            Console.error(
+                "mneme sync-daemon: this copies the memories of every namespace to and from each peer, and no "
+                    + "correction or removal")
             _ = await SignalTrap.run { await daemon.run() }
         } catch let error as ToolError {
             Console.error(block: "Error: \(error)")

@@ -87,10 +87,16 @@ enum TransferRoutes {
             throw APIFailure.badRequest("import limited to \(ImportBatch.linksMax) links")
         }
         var batch = ImportBatch(allowsAnySource: fields.present("format_version") != nil)
+        batch.replacesRank = fields.present("format_version") != nil
         for (index, element) in memories.enumerated() {
             let row = try BodyFields(ImportedFields.normalized(element), location: "memories[\(index)]")
-            batch.add(try MemoryFields.memory(row, isImported: true))
+            try batch.addMemory(row)
         }
+        let live = Set(memories.compactMap { $0["id"]?.stringValue })
+        let archived = try fields.elements("archived", isRequired: false).filter {
+            $0["archive_reason"] != "ttl_expired"
+        }
+        batch.forgottenIDs = Set(archived.compactMap { $0["id"]?.stringValue }).subtracting(live)
         for (index, element) in links.enumerated() {
             let row = try BodyFields(element, location: "links[\(index)]")
             _ = try row.requiredStoredTime("created_at")
@@ -102,13 +108,13 @@ enum TransferRoutes {
     private static func importDatabase(_ call: RouteCall) async throws -> APIResponse {
         let fields = try body(call)
         var batch = ImportBatch(allowsAnySource: true)
+        batch.replacesRank = try fields.optionalBool("replaces_rank") ?? false
         for row in try rows(fields, "memories", max: ImportBatch.memoriesMax) {
             // A malformed row is reported without affecting the others.
             do {
-                let memory = try MemoryFields.memory(row, isImported: true)
-                batch.add(memory)
-                if row.value("has_generated_id") == true { batch.generatedIDs.insert(memory.id) }
-                if row.value("has_generated_date") == true { batch.undatedIDs.insert(memory.id) }
+                let id = try batch.addMemory(row)
+                if row.value("has_generated_id") == true { batch.generatedIDs.insert(id) }
+                if row.value("has_generated_date") == true { batch.undatedIDs.insert(id) }
             } catch {
                 batch.errors.append(error.shapeReason)
             }
@@ -125,6 +131,7 @@ enum TransferRoutes {
             try batch.add(
                 MemoryFields.memory(row, isImported: true), archivedAt: row.requiredStoredTime("archived_at"),
                 reason: row.requiredText("archive_reason"))
+            if row.value("is_forgotten") == true { batch.forgottenIDs.insert(try row.requiredText("id")) }
         }
         for row in try rows(fields, "archived_links", max: many) { batch.add(try row.link(), to: .archived) }
         for row in try rows(fields, "link_history", max: many) { batch.add(try row.link(), to: .history) }
@@ -258,6 +265,18 @@ enum TransferRoutes {
             "id": .string(removed.memory.id), "namespace": .string(removed.memory.namespace),
             "title": .string(ShownMemory(removed.memory).title), "was": removed.wasArchived ? "archived" : "deleted",
         ]
+    }
+}
+
+extension ImportBatch {
+    /// Adds a live row, and returns its id.
+    @discardableResult
+    fileprivate mutating func addMemory(_ row: BodyFields) throws(APIFailure) -> String {
+        let memory = try MemoryFields.memory(row, isImported: true)
+        add(memory)
+        if row.present("priority") == nil { idsWithoutPriority.insert(memory.id) }
+        if row.present("confidence") == nil { idsWithoutConfidence.insert(memory.id) }
+        return memory.id
     }
 }
 

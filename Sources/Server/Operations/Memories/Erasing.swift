@@ -20,7 +20,7 @@ public struct ErasureProgress: Sendable {
     public var pendingShard: String?
     /// From the call that erases a memory: the memories that were made from it, and may contain its text.
     public var derived: [String]?
-    /// Names the shards that `derived` does not cover, or that may still have the erased labels.
+    /// Names the shards that `derived` does not cover or that may still have the erased labels, and each peer on a line.
     public var warning: String?
     /// From the call that erases records: how many were live, and the other spaces with similar names.
     public var records: (count: Int, similar: [RecordSpace])?
@@ -75,7 +75,8 @@ extension MemoryOperations {
         if hasMore { return found }
         var progress = found.value
         let (derived, warning) = try await derivedIDs(from: [command.id], caller)
-        progress.warning = warning
+        let warnings = try await [warning].compactMap(\.self) + warningsOfPeers(erasing: [command.id], caller)
+        progress.warning = warnings.isEmpty ? nil : warnings.joined(separator: "\n")
         progress.derived = try await read("parts", caller.detached) { reader throws(StoreError) -> [String] in
             guard let part else { return derived }
             return try derived + reader.partIDs(titledAfter: part).filter { !derived.contains($0) }

@@ -67,7 +67,9 @@ extension MemoryOperations {
                 + "the same person, delete each of them with ConversationStore.delete, and then erase again."
         }
         let warnings = ([found.warning] + conversations + [found.similar.warning]).compactMap(\.self)
-        found.warning = warnings.isEmpty ? nil : warnings.joined(separator: " ")
+        let peers = try await warningsOfPeers(erasing: ["--namespace=" + namespace], caller)
+        let lines = (warnings.isEmpty ? [] : [warnings.joined(separator: " ")]) + peers
+        found.warning = lines.isEmpty ? nil : lines.joined(separator: "\n")
         return named.with(found)
     }
 

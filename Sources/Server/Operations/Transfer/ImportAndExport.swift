@@ -33,6 +33,12 @@ public struct ImportBatch: Sendable {
     public var generatedIDs = Set<String>()
     /// The rows that had no date, and which the client has given the present time.
     public var undatedIDs = Set<String>()
+    /// Whether a row that wins sets priority and confidence. Otherwise the higher values stay, as in v0.6.3.
+    public var replacesRank = false
+    public var idsWithoutPriority = Set<String>()
+    public var idsWithoutConfidence = Set<String>()
+    /// The archived rows of which the file has no live one.
+    public var forgottenIDs = Set<String>()
     /// The memories that were left out because another shard has them, and the notes on rows of a fleet.
     var skipped = 0
     var notes: [String] = []
@@ -140,6 +146,13 @@ public struct ImportBatch: Sendable {
         signedLinks.append(SignedLinkCommand(LinkCommand(key: key, at: ""), signature: signature))
     }
 
+    fileprivate func markingMissingRank(_ row: ImportedMemory) -> ImportedMemory {
+        var memory = row.memory
+        if idsWithoutPriority.contains(memory.id) { memory.priority = Memory.missingRank }
+        if idsWithoutConfidence.contains(memory.id) { memory.confidence = Double(Memory.missingRank) }
+        return ImportedMemory(memory)
+    }
+
     mutating func passes(_ name: String, _ problems: String?...) -> Bool {
         guard let problem = problems.compactMap({ $0 }).first else { return true }
         errors.append("\(name): \(problem)")
@@ -227,6 +240,11 @@ extension MemoryOperations {
         var rows = batch.rows
         rows.at = now.text
         if !batch.rest.requests.isEmpty { try caller.authorize(.approve) }
+        var commandOptions = CommandOptions()
+        if batch.replacesRank, service.featureLevel() >= FeatureLevel.removals {
+            commandOptions.replacesRank = true
+            rows.memories = rows.memories.map(batch.markingMissingRank)
+        }
         let merge = MergeRowsCommand(rows: rows, rule: rule)
         let move = FullImportCommand(merge, extras: batch.rest)
         var command = Command.fullImport(move)
@@ -238,7 +256,7 @@ extension MemoryOperations {
             let keepsAll = try await hasLevel(FeatureLevel.changeStream, caller)
             command = keepsAll || caller.asAgent != nil ? .mergeRows(merge) : .importRows(rows)
         }
-        let committed = try await submit(command, caller, at: now)
+        let committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
         switch committed.outcome {
         case .merged(var report):
             report.skipped += batch.skipped

@@ -11,6 +11,8 @@ private struct Findings: Sendable {
     var verdicts: [String: ImportVerdict] = [:]
     /// The live titles of the rows whose own title has spaces at an end.
     var titles: [String: String] = [:]
+    /// For each memory that the file has forgotten and that is live here, whether both have the same text.
+    var keptLive: [String: Bool] = [:]
 
     subscript(id: String) -> ImportVerdict { verdicts[id] ?? .accepted }
 }
@@ -42,6 +44,7 @@ extension MemoryOperations {
         let rule = skipsRemoved ? .replace : rule
         let found = try await findings(on: given, rule: rule, skipsRemoved: skipsRemoved, caller)
         batch.reviewTitles(found)
+        batch.warnOfForgottenRows(found)
         if skipsRemoved { batch.leaveOutRemovedRows(found) } else { batch.warnOfRemovedRows(found) }
         return batch
     }
@@ -78,6 +81,12 @@ extension MemoryOperations {
             for row in memories where row.hasUntrimmedTitle {
                 found.titles[row.id] = try reader.memory(id: row.id)?.title
             }
+            for row in batch.rows.archived.map(\.memory) where batch.forgottenIDs.contains(row.id) {
+                guard caller.permit?.denialReason(for: .write, in: row.namespace) == nil,
+                    let live = try reader.memory(id: row.id), live.namespace == row.namespace
+                else { continue }
+                found.keptLive[row.id] = live.content == row.content
+            }
             return found
         }.value
     }
@@ -97,6 +106,15 @@ extension ImportBatch {
                         + "a store under that title makes a second memory; change it with `mneme update --title`")
             }
         }
+    }
+
+    /// An import removes nothing. The archive gets the file's text only if that differs from the live one.
+    fileprivate mutating func warnOfForgottenRows(_ found: Findings) {
+        warnings += rows.archived.map(\.memory).filter { found.keptLive[$0.id] != nil }.map {
+            "kept '\(ShownMemory($0).title)' in \($0.namespace) (\($0.id)), which the file has forgotten. If you do not "
+                + "want it, forget it here too"
+        }
+        rows.archived.removeAll { found.keptLive[$0.memory.id] == true }
     }
 
     fileprivate mutating func warnOfRemovedRows(_ found: Findings) {

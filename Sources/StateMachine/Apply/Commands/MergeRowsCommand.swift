@@ -50,7 +50,8 @@ extension ApplyContext {
     private func merge(
         _ memory: Memory, _ rule: ConflictRule, at: String, _ report: inout ImportReport
     ) throws(StoreError) {
-        var memory = memory
+        let given = memory
+        var memory = given.withRank(orThatOf: nil)
         memory.namespace = try storedSpelling(memory.namespace)
         var sameTitle = try self.memory(equivalentTo: memory.namespace, memory.title)
         if meta.has(.importKeepsTitlesApart), let other = sameTitle?.memory, !other.id.hasSameBytes(as: memory.id),
@@ -65,6 +66,16 @@ extension ApplyContext {
         let existing = row.memory
         if !existing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = existing.id }
         var merged = merge(StoreCommand(memory), into: existing)
+        // Rows with the same time differ only by what recalls have added.
+        let wins =
+            Timestamp.isLater(memory.updatedAt, than: existing.updatedAt)
+            || rule == .replace && Timestamp.isLater(existing.updatedAt, than: memory.updatedAt)
+        if meta.has(.importSetsRank), entry.options.replacesRank {
+            let ranked = given.withRank(orThatOf: existing)
+            let sets = wins && rule != .skip
+            merged.priority = sets ? ranked.priority : max(ranked.priority, existing.priority)
+            merged.confidence = sets ? ranked.confidence : max(ranked.confidence, existing.confidence)
+        }
         if sameTitle == nil {
             merged.namespace = memory.namespace
             merged.title = memory.title
@@ -114,7 +125,9 @@ extension ApplyContext {
         _ memory: Memory, _ rule: ConflictRule, at: String, _ report: inout ImportReport
     ) throws(StoreError) {
         // The skip rule preserves the local state, including a local deletion or archiving.
-        if rule == .skip, try hasTombstone(memory.id) { return report.skip(memory, "it was deleted here") }
+        if rule == .skip, try hasTombstone(memory.id), try database.heldRemoval(of: memory.id) ?? .erased == .erased {
+            return report.skip(memory, "it was deleted here")
+        }
         if rule == .skip, try isArchived(memory.id) { return report.skip(memory, "it was archived here") }
         if let end = memory.expiresAt, !Timestamp.isLater(end, than: at) {
             if try !isArchived(memory.id) {
@@ -143,6 +156,18 @@ extension ApplyContext {
     /// Saves a copy in the archive without removing any live memory.
     private func archiveCopy(_ memory: Memory, reason: String, at: String) throws(StoreError) {
         try saveToArchive(memory, reason: reason, at: at)
+    }
+}
+
+extension Memory {
+    /// In an import with `replacesRank`, the priority or confidence of a row that has none.
+    public static let missingRank = -1
+
+    fileprivate func withRank(orThatOf existing: Memory?) -> Memory {
+        var memory = self
+        if priority == Self.missingRank { memory.priority = existing?.priority ?? 5 }
+        if confidence == Double(Self.missingRank) { memory.confidence = existing?.confidence ?? 1 }
+        return memory
     }
 }
 

@@ -81,6 +81,7 @@ extension ApplyContext {
             cursor.id = id
             // The pages that hold the row's text are freed without being written, so the text costs nothing.
             countRemoval(of: nil)
+            try holdPurge(of: id, isByAge: command.archivedBefore != nil)
             try purgeArchived(id: id)
             purged.append(id)
         }

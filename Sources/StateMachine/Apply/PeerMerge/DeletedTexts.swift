@@ -4,11 +4,16 @@
 // under that id. A deletion covers what was written before it, and the deleted text at any time. A store that exchanges
 // rows recognizes that text by its fingerprints, which last as long as the tombstone. Other stores keep none, and can
 // recognize it only while their history has it. An erased text must not return in an edited form either, so later rows
-// of its id or title are refused.
+// of its id or title are refused. From level 17 on, its fingerprints are kept only in a store that has met a peer other than
+// Mneme.
 
 extension Table {
     static let deletedTexts = Table(
         190, "deleted_texts", key: ["id", "fingerprint"], [], move: .stays, export: .omitted, erase: .nothing)
+
+    /// It has one row if a store without an id has ever pushed to this one, or a v0.6.3 node has been its peer.
+    static let legacyPeer = Table(192, "legacy_peer", key: ["id"], [], move: .stays, export: .omitted, erase: .nothing)
+    static let legacyPeerDefinition = "CREATE TABLE legacy_peer (id INTEGER PRIMARY KEY)"
 
     static let deletedTextDefinitions = [
         """
@@ -27,7 +32,16 @@ extension Table {
 private enum Marker {
     /// The id had no text here.
     static let absent: Int64 = 0
-    static let erased: Int64 = 1
+    static let erased = HeldRemoval.erased.rawValue
+    /// The id was erased, and has no fingerprints.
+    static let withoutFingerprints: Int64 = 2
+}
+
+extension Database {
+    package func hasLegacyPeer() throws(StoreError) -> Bool {
+        guard has(.removalsHold) else { return true }
+        return try row("SELECT 1 FROM legacy_peer", []) { _ in true } ?? false
+    }
 }
 
 /// How a peer's row relates to the deletion of its id.
@@ -48,9 +62,14 @@ extension ApplyContext {
         return try row("SELECT 1 FROM clocks LIMIT 1", []) { _ in true } ?? false
     }
 
+    func noteLegacyPeer() throws(StoreError) {
+        if try !database.hasLegacyPeer() { try insert(.legacyPeer, [.integer(1)]) }
+    }
+
     /// Makes the tombstone of an id cover these versions.
     func recordDeletedTexts(_ versions: [Memory], of id: String) throws(StoreError) {
-        guard try keepsDeletedTexts() else { return }
+        guard try keepsDeletedTexts(), try !has(.deletedTexts, key: [.text(id), .integer(Marker.withoutFingerprints)])
+        else { return }
         let fingerprints = versions.flatMap { [$0.contentFingerprint(under: id), $0.textFingerprint] }
         try add(versions.isEmpty ? [Marker.absent] : fingerprints, to: id)
     }
@@ -58,6 +77,13 @@ extension ApplyContext {
     /// Call this before the texts are removed. A peer can have any of their versions.
     func recordErasedTexts(of id: String) throws(StoreError) {
         guard meta.has(.laterTextSurvivesDeletion) else { return }
+        // Every peer gets the deletion of an erased id.
+        try releasePurge(of: id)
+        guard try database.hasLegacyPeer() else {
+            try removeDeletedTexts(of: id)
+            try removeVersionOwners(of: id)
+            return try add([Marker.erased, Marker.withoutFingerprints], to: id)
+        }
         let versions = try keepsDeletedTexts() ? knownVersions(of: id) : []
         try recordDeletedTexts(versions, of: id)
         try add([Marker.erased] + versions.map(\.titleFingerprint), to: id)
@@ -135,17 +161,23 @@ extension ApplyContext {
         let versions = try knownVersions(of: id)
         if versions.contains(where: { $0.contentFingerprint(under: id) == fingerprint }) { return .covered }
         if try belongsToOtherID(incoming) { return .covered }
+        if recorded.contains(Marker.withoutFingerprints) { return .undecidable }
         if try isRecorded(incoming.titleFingerprint) || recorded.contains(Marker.erased) {
             // Only the push of a store in a mesh shows that its client has written the whole text again.
             return isFederated && incoming.isAsCreated ? .laterText : .undecidable
         }
-        if !recorded.isEmpty { return .laterText }
         // The row could also have the text of a later memory with this title, which was erased without fingerprints.
         let erasure = try row(
-            "SELECT 1 FROM changes WHERE namespace = ?1 AND kind = \(ChangeKind.erased.rawValue) AND at >= ?2 LIMIT 1",
-            [.text(incoming.namespace), .integer(deletion)]
+            """
+            SELECT 1 FROM changes c WHERE namespace = ?1 AND kind = \(ChangeKind.erased.rawValue) AND at >= ?2
+            AND (?3 OR EXISTS (SELECT 1 FROM deleted_texts WHERE id = c.id AND fingerprint = ?4)) LIMIT 1
+            """,
+            [
+                .text(incoming.namespace), .integer(deletion), .integer(recorded.isEmpty ? 1 : 0),
+                .integer(Marker.withoutFingerprints),
+            ]
         ) { _ in true }
-        return versions.isEmpty || erasure != nil ? .undecidable : .laterText
+        return recorded.isEmpty && versions.isEmpty || erasure != nil ? .undecidable : .laterText
     }
 
     /// Whether v0.6.3 has merged a later memory with the same title into this row.

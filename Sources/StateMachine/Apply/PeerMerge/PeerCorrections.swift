@@ -28,7 +28,7 @@ extension ApplyContext {
         try record(.stored, id: id, namespace: memory.namespace, detail: detail, origin: Change.correction)
     }
 
-    private func record(
+    func record(
         _ kind: ChangeKind, id: String, namespace: String? = nil, detail: String? = nil, origin: String?
     ) throws(StoreError) {
         try with(\.origin, origin) { () throws(StoreError) in

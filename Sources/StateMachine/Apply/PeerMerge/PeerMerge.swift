@@ -27,7 +27,7 @@ struct PeerMerge {
     private var isFirstHand: Bool { !isFetched && command.storeID == nil }
 
     mutating func run() throws(StoreError) -> PushReport {
-        let rows = command.memories.map(\.memory)
+        let rows = try context.admittedRows(of: command, &report)
         let ids = Set(rows.map { Array($0.id.utf8) })
         for revival in command.revivalTimes where ids.contains(Array(revival.id.utf8)) {
             try context.mergeRevival(revival)

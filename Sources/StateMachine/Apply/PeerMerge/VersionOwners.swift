@@ -60,6 +60,13 @@ extension ApplyContext {
             [.integer(fingerprint), .text(id), .integer(isFirstHand ? 1 : 0), .integer(Change.number(index: index))])
     }
 
+    func removeVersionOwners(of id: String) throws(StoreError) {
+        let own = try rows("SELECT fingerprint FROM version_owners WHERE id = ?1 ORDER BY 1", [.text(id)]) {
+            $0.int64(0)
+        }
+        for fingerprint in own { try remove(.versionOwners, key: [.integer(fingerprint)]) }
+    }
+
     /// Removes the owners that are as old as the changes being trimmed from the change stream. It removes more per call
     /// than the stream does, because a pushed row can add an owner without adding a change.
     func removeVersionOwners(before number: Int64) throws(StoreError) {

@@ -17,6 +17,21 @@ extension StoreReader {
         return relevant
     }
 
+    /// Returns the rows of a Mneme store that an erasure or a purge keeps out. See `HeldRemoval`.
+    public func refusedRows(among rows: [Memory], revivals: [PresenceTime]) throws(StoreError) -> [PresenceTime] {
+        try database.refusedRows(among: rows, revivals: revivals)
+    }
+
+    package func heldRemoval(of id: String) throws(StoreError) -> HeldRemoval? { try database.heldRemoval(of: id) }
+
+    package func hasLegacyPeer() throws(StoreError) -> Bool { try database.hasLegacyPeer() }
+
+    /// Returns the names of the stores that have pushed memories to this one.
+    public func senders() throws(StoreError) -> [String] {
+        guard database.has(.changeStream) else { return [] }
+        return try database.rows("SELECT DISTINCT sender FROM clocks ORDER BY 1", []) { $0.text(0) }
+    }
+
     /// Returns the time at which a memory was archived, or that of its last write if that is later.
     public func archivingTime(of id: String) throws(StoreError) -> PresenceTime? {
         let time = try database.row("SELECT archived_at, updated_at FROM archive WHERE id = ?1", [.text(id)]) {

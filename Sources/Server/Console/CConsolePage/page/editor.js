@@ -1,5 +1,5 @@
 // Creates, edits, corrects, forgets and deletes memories. No edit or delete replaces a state that the visitor has not seen.
-import { get, memoryPath, optional, write } from './api.js';
+import { get, memory as readMemory, memoryPath, optional, write } from './api.js';
 import { conflict } from './conflict.js';
 import { button, field, formDialog, h, select, toast } from './dom.js';
 import { agent, ago, shown } from './format.js';
@@ -159,6 +159,19 @@ function adviceForRemoval(memory) {
     h('code', {}, 'mneme mine'), ' unless you edit that file.');
 }
 
+/** Names the texts that a correction has replaced, which its removal makes current again. */
+function earlierTexts(memory) {
+  const element = h('div');
+  const replaces = (link) => link.relation === 'supersedes' && link.source_id === memory.id
+    && !(Date.parse(link.valid_until) <= Date.now());
+  for (const link of memory.superseded_by ? [] : (memory.links ?? []).filter(replaces)) {
+    const show = (earlier) => element.append(h('p.notice.warn', {}, 'This is a correction. Without it, ',
+      h('b', { dir: 'auto' }, earlier ? shown(earlier).label : link.target_id), ' is current again, unless it has another.'));
+    optional(readMemory(link.target_id)).then(show, () => show(undefined));
+  }
+  return element;
+}
+
 export function forgetMemory(memory, done) {
   const submit = async () => {
     const answer = await write('POST', '/api/v1/archive', { body: { ids: [memory.id], reason: 'forget' } });
@@ -169,7 +182,7 @@ export function forgetMemory(memory, done) {
   const content = [
     h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
       ' will no longer appear in results. It goes to the archive, from which you can restore it.'),
-    adviceForRemoval(memory),
+    adviceForRemoval(memory), earlierTexts(memory),
   ];
   formDialog({ title: 'Forget this memory?', content, action: 'Forget', submit });
 }
@@ -187,7 +200,7 @@ export function deleteMemory(memory, done) {
   const content = [
     h('p', {}, h('b', { dir: 'auto' }, shown(memory).label),
       ' and its links will be deleted. You can restore the memory from its history.'),
-    adviceForRemoval(memory),
+    adviceForRemoval(memory), earlierTexts(memory),
   ];
   formDialog({ title: 'Delete this memory?', content, action: 'Delete', submit, isDangerous: true });
 }

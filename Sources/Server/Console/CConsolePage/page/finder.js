@@ -130,7 +130,8 @@ function row(memory, mark, pattern, href, onclick) {
     part
       ? h('span.excerpt.passage', { dir: 'auto' }, marked(passage(body, part), pattern))
       : h('span.excerpt', { dir: 'auto' }, marked(excerpt(body, pattern), pattern)),
-    h('span.meta', {}, mark, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
+    h('span.meta', {}, mark, memory.priority === 10 && badge('pinned', 'good'), badge(memory.namespace),
+      h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
       h('span', {}, memory.tier), expiry(memory.expires_at),
       memory.tags.slice(0, tagsShown).map((tag) => h('span.tag', { dir: 'auto' }, `#${shortened(tag, 30)}`)),
       memory.tags.length > tagsShown && h('span', {}, `+${memory.tags.length - tagsShown}`)),
