@@ -1,5 +1,6 @@
 import CTensorKernels
 import Foundation
+import Synchronization
 import Testing
 
 @testable import Embedding
@@ -90,6 +91,32 @@ import Testing
         #expect(embedder.modelTag == "e5-small-v2@01234567")
         let plain = embedder.plainVectors(of: ["query: sea", "passage: sea"])
         #expect([embedder.embed(question: "sea"), embedder.embed("sea")] == plain && plain[0] != plain[1])
+    }
+
+    @Test func `a vector has the same bits with a second thread that starts at once, late or never`() throws {
+        let embedder = try TextEmbedder(
+            file: Self.embedderFile.get(), hash: "0123456789", known: nil, tokenizer: Self.tokenizer(),
+            kernels: .fastest, integers: IntegerKernels.available.first)
+        for count in [0, 1, 13, 64, 300] {
+            let text = (0..<count).map { Self.vocabulary[3 + $0 * $0 % 5] }.joined(separator: " ")
+            let expected = embedder.embed(text)
+            var late: (() -> Void)?
+            #expect(embedder.embed(text, isQuestion: false) { Thread.detachNewThread($0) } == expected)
+            #expect(embedder.embed(text, isQuestion: false) { $0() } == expected)
+            #expect(embedder.embed(text, isQuestion: false) { late = $0 } == expected)
+            late?()
+        }
+    }
+
+    @Test func `each half of divided work runs once, after both halves of the step before`() {
+        for _ in 0..<50 {
+            let finished = Mutex([Int]())
+            DividedWork(stepCount: 7) { step, half in
+                if half == step % 2 { for _ in 0..<500 { sched_yield() } }
+                finished.withLock { $0.append(step) }
+            }.run { Thread.detachNewThread($0) }
+            #expect(finished.withLock { $0 } == (0..<14).map { $0 / 2 })
+        }
     }
 
     @Test func `an embedder is refused as a reranker`() throws {

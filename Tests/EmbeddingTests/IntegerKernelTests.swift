@@ -33,7 +33,7 @@ extension IntegerKernels {
         mneme_round_weights(&table, weights, outputs, inputs, &packed)
         var scratch = [Float](repeating: 0, count: mneme_levels_byte_count(rows, inputs) / 4)
         var output = [Float](repeating: 77, count: rows * outputs + 32)
-        table.linear(input, rows, inputs, packed, bias, outputs, activation, &scratch, &output)
+        table.linear(input, rows, inputs, packed, bias, outputs, 0, outputs, activation, &scratch, &output)
         #expect(output.suffix(32).allSatisfy { $0 == 77 }, "\(name) wrote beyond its output")
         return output.dropLast(32)
     }

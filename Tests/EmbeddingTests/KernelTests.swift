@@ -82,10 +82,10 @@ struct KernelTests {
         for kernels in Kernels.available {
             var output = [Float](repeating: 77, count: tokens * heads * width + width)
             var scratch = [Float](repeating: .nan, count: mneme_attention_scratch_count(tokens))
-            kernels.table.attention(joined, tokens, 1, heads, width, &scratch, &output)
+            kernels.table.attention(joined, tokens, 0, 1, heads, width, &scratch, &output)
             let first = output.prefix(heads * width)
             #expect(output.dropFirst(heads * width).allSatisfy { $0 == 77 })
-            kernels.table.attention(joined, tokens, tokens, heads, width, &scratch, &output)
+            kernels.table.attention(joined, tokens, 0, tokens, heads, width, &scratch, &output)
             #expect(output.starts(with: first))
             for token in 0..<tokens {
                 let head = token % heads

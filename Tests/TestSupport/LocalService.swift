@@ -141,6 +141,11 @@ final class LocalService: ServiceDouble {
         do throws(StoreError) { return try store.loadSimilarTitles(query) } catch { throw .storage(error.description) }
     }
 
+    func mayHaveTitle(_ start: TitleStart) -> Bool {
+        // The search that follows reports the failure.
+        state.withLock { $0.readFailure } != nil || (try? store.mayHaveTitle(start)) != false
+    }
+
     func status() async -> NodeStatus {
         var member = MembershipView.Member(
             id: 2, address: "127.0.0.1:1", role: .learner, priority: 100, incarnation: 0)

@@ -39,6 +39,34 @@ import struct RaftCore.SplitMix64
         }
     }
 
+    @Test func `the cues of the patterns change no result`() throws {
+        let filters = try [true, false].map { try CredentialFilter(usesCues: $0) }
+        var random = SplitMix64(seed: 2)
+        let tools = """
+            docker login,buildah login,skopeo login,nerdctl login,oras login,registry login,acr login,oc login,cf login,\
+            mongo,mongodump,cqlsh,cypher-shell,useradd,usermod,mariadb,7za,rar,unrar,valkey-cli,bcp,zip,ipmitool,\
+            mosquitto_pub,add-generic-password,add-internet-password,jarsigner,https,xh,lftp,mosquitto_passwd,\
+            gh secret set,sqlplus,nmcli,mysqladmin,influx,config set
+            """
+        let options = "-p § -P § -a § -w § -b § -keypass § -u ann,§ -a ann:§ ann/§ password § token § -b file ann §"
+        let others = [
+            "paßword: §", "to\u{212A}en=§", "ſecret: §", "pwd=§", "credentials: §", "IDENTIﬁED BY '§'", "sk-§§",
+            "glpat-§§", "xoxb-§§", "pypi-§§", "AIza§§", "hf_§§", "AKIA0123456789ABCDEF", "eyJ§.§.§", "bearer §",
+            "Authorization: basic §", "x://me:§@db", "x --user me:§", "hooks.slack.com/services/§", "<token>§</token>",
+            "requirepass §", "api key is §", "-----BEGIN PRIVATE KEY-----§", "§§§§",
+        ]
+        for form in Self.commands + others + tools.split(separator: ",").map({ "\($0) \(options)" }) {
+            let text = form.replacing("§", with: "q7Zk2Lw9X")
+            for sent in [text, text.uppercased(), text + "\n" + random.pick(Self.code)] {
+                var redacted = [sent, sent]
+                let counts = [filters[0].redact(&redacted[0]), filters[1].redact(&redacted[1])]
+                #expect(counts[0] == counts[1], "\(sent)")
+                #expect(redacted[0] == redacted[1])
+                #expect(counts[1] > 0 || sent != text, "\(sent)")
+            }
+        }
+    }
+
     @Test func `long names in code stay, and random strings of that length do not`() throws {
         let filter = try CredentialFilter()
         var names = """

@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 import TextFormats
 
@@ -61,5 +62,14 @@ import struct RaftCore.SplitMix64
     @Test func `whitespace is trimmed around a name but not inside it`() {
         #expect(WrittenText.trimmed(" \u{A0}team/a b\r\n") == "team/a b")
         #expect(WrittenText.trimmed("\t ") == "" && WrittenText.trimmed("x") == "x")
+    }
+
+    @Test func `punctuation is composed as Foundation composes it`() {
+        for scalar in (0x1FF0...0x2130 as ClosedRange<UInt32>).compactMap(Unicode.Scalar.init) {
+            let text = "a\(scalar)\(scalar)="
+            #expect(ComposedText.of(text).utf8.elementsEqual(text.precomposedStringWithCanonicalMapping.utf8))
+            let decomposed = text.decomposedStringWithCanonicalMapping
+            #expect(ComposedText.variants(of: text).contains { $0.utf8.elementsEqual(decomposed.utf8) })
+        }
     }
 }

@@ -1,7 +1,8 @@
 """Measures `remember` and recall on one and three nodes, with and without the models, and prints Markdown.
 
-The texts are LoCoMo's turns, in one namespace. With the models, PostgreSQL with pgvector does the work of `remember`
-too: its client has Mneme's embedder compute a vector, and one statement stores the text and returns the nearest three.
+The texts are LoCoMo's turns, in one namespace, and the notes of the development month in another. With the models,
+PostgreSQL with pgvector does the work of `remember` too: its client has Mneme's embedder compute a vector, and one
+statement stores the text and returns the nearest three.
 """
 
 import argparse
@@ -9,6 +10,7 @@ import asyncio
 import hashlib
 import itertools
 import os
+import re
 import signal
 import statistics
 import struct
@@ -30,14 +32,16 @@ import uvloop  # type: ignore[import-not-found, unused-ignore]
 
 sys.path.insert(0, str(mixed.BENCH / "locomo"))
 import locomo  # noqa: E402
-from processes import MNEME, Cluster, Sandbox  # noqa: E402
+from processes import MNEME, Cluster, Sandbox, request  # noqa: E402
 from ratios import paired_ratio  # noqa: E402
 
 MODELS = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
 NAMESPACE = "chat"
 # As many as a node has threads for the texts of requests.
 EMBEDDERS = 2
-OPERATIONS = ["store", "remember", "remember, `related=false`", "recall"]
+# The agent's tool, and the namespace in which it searches.
+TOOLS = {"`recall` tool, conversations": NAMESPACE, "`recall` tool, notes": "notes"}
+OPERATIONS = ["store", "remember", "remember, `related=false`", "recall", *TOOLS]
 REMEMBER = """
 WITH stored AS (
     INSERT INTO memories (namespace, title, content, embedding, expires_at) VALUES ($1, $2, $3, $4, NULL)
@@ -81,13 +85,26 @@ class Mneme:
         node = mixed.Connection(await asyncio.open_connection("127.0.0.1", self.nodes[number % len(self.nodes)].port))
         stack.callback(node.writer.close)
 
+        async def call_tool(text: str) -> None:
+            parameters = {"name": "recall", "arguments": {"query": text, "rerank": False}}
+            message = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": parameters}
+            answer = await node.post(f"/mcp?profile=agent&namespace={TOOLS[operation]}", message)
+            if answer["result"].get("isError"):
+                sys.exit(f"remember: the tool of {self.name} failed: {answer}")
+
         async def call(text: str) -> None:
             path, body = self.request(operation, text)
             answer = await node.post(path, body | {"namespace": NAMESPACE})
             if operation == "recall" and (answer["mode"] == "hybrid") != self.has_models:
                 sys.exit(f"remember: a recall of {self.name} had the mode {answer['mode']}")
 
-        return call
+        return call_tool if operation in TOOLS else call
+
+    def embedded_count(self) -> float | None:
+        """Returns the number of texts that the nodes have embedded, or None for a release that does not count them."""
+        pages = "".join(str(request(node.port, "GET", "/metrics")[1]) for node in self.nodes)
+        counts = re.findall(r"mneme_embedding_texts_total\{[^}]*\} (\d+)", pages)
+        return sum(map(float, counts)) if counts else None
 
     async def settle(self) -> None:
         """Waits until every memory has its vector on every node."""
@@ -135,6 +152,9 @@ class Postgres:
     def cpu_seconds(self) -> float:
         return mixed.processor_seconds(self.processes)
 
+    def embedded_count(self) -> float | None:
+        return None
+
 
 System = Mneme | Postgres
 
@@ -144,6 +164,7 @@ class Round:
     rate: float
     milliseconds: float
     cpu_milliseconds: float
+    embeddings: float | None
 
 
 async def measure(system: System, operation: str, texts: list[str], clients: int, first_client: int = 0) -> Round:
@@ -162,6 +183,7 @@ async def measure(system: System, operation: str, texts: list[str], clients: int
 
     async with AsyncExitStack() as stack:
         calls = [await system.connect(first_client + number, operation, stack) for number in range(clients)]
+        embedded = system.embedded_count()
         used = system.cpu_seconds()
         began = time.perf_counter()
         await asyncio.gather(*map(work, calls))
@@ -169,7 +191,9 @@ async def measure(system: System, operation: str, texts: list[str], clients: int
         rate = len(texts) / (time.perf_counter() - began)
         # A node commits its open transaction within this time.
         await asyncio.sleep(0.2)
-        return Round(rate, 1000 * statistics.median(times), 1000 * (system.cpu_seconds() - used) / len(texts))
+        cpu_milliseconds = 1000 * (system.cpu_seconds() - used) / len(texts)
+        embeddings = None if embedded is None else ((system.embedded_count() or 0) - embedded) / len(texts)
+        return Round(rate, 1000 * statistics.median(times), cpu_milliseconds, embeddings)
 
 
 def print_rows(setup: str, results: dict[str, list[Round]]) -> None:
@@ -180,6 +204,8 @@ def print_rows(setup: str, results: dict[str, list[Round]]) -> None:
             theirs = [getattr(result, figure) for result in rounds]
             ratio = "" if rounds is own else paired_ratio([getattr(result, figure) for result in own], theirs)
             cells += [f"{statistics.median(theirs):.1f}", ratio]
+        counts = [result.embeddings for result in rounds if result.embeddings is not None]
+        cells.append(f"{statistics.fmean(counts):.2f}" if counts else "")
         print(f"| {' | '.join(cells)} |", flush=True)
 
 
@@ -187,6 +213,12 @@ def distinct(texts: list[str]) -> Iterator[str]:
     """Yields the texts, and then numbered copies. A repeated text would be found in a node's cache of vectors."""
     lines = list(dict.fromkeys(" ".join(text.split()) for text in texts))
     return itertools.chain(lines, (f"{line} ({number})" for number in itertools.count(2) for line in lines))
+
+
+def month_notes() -> tuple[list[str], list[str]]:
+    """Returns what the agents of the development month remember, and what they are asked."""
+    text = "".join((mixed.BENCH / "month" / name).read_text() for name in ("development.txt", "development-notes.txt"))
+    return re.findall(r"(?m)^\d+ \w+[^:\n]*: (.*)", text), re.findall(r"(?m)^ +(?:ask|prompt)[^:]*: (.*)", text)
 
 
 async def start_postgres(work: Path, servers: int, embedder: str, stack: AsyncExitStack) -> Postgres:
@@ -204,10 +236,12 @@ async def start_postgres(work: Path, servers: int, embedder: str, stack: AsyncEx
     return Postgres(database, embedders)
 
 
-async def compare(servers: int, has_models: bool, options: argparse.Namespace) -> None:
+async def compare(memories: int, servers: int, has_models: bool, options: argparse.Namespace) -> None:
     conversations, asked = locomo.read()
     turns = distinct([turn.content for turns in conversations.values() for turn in turns])
     questions = distinct([question.text for question in asked])
+    notes, note_questions = month_notes()
+    sources = {"recall": questions, **dict(zip(TOOLS, (questions, distinct(note_questions))))}
     async with AsyncExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.directory)))
         systems: list[System] = []
@@ -216,44 +250,49 @@ async def compare(servers: int, has_models: bool, options: argparse.Namespace) -
         for name, executable in ("Baseline", options.baseline), ("Mneme", MNEME):
             if executable:
                 systems.append(Mneme(name, stack.enter_context(Sandbox(work, executable)), servers, has_models))
-        first = list(itertools.islice(turns, options.memories))
+        first = list(itertools.islice(turns, memories))
         for system in systems:
-            await measure(system, "remember", first, clients=4)
+            await measure(system, "remember, `related=false`", first, clients=4)
+            if isinstance(system, Mneme):
+                for note in notes:
+                    system.nodes[0].call("POST", "/api/v2/remember", {"content": note, "namespace": "notes"})
         results: dict[tuple[str, int], dict[str, list[Round]]] = {}
         for number, clients, operation in itertools.product(range(options.rounds), options.clients, OPERATIONS):
-            texts = list(itertools.islice(questions if operation == "recall" else turns, options.requests))
+            texts = list(itertools.islice(sources.get(operation, turns), options.requests))
             for system in systems[:: -1 if number % 2 else 1]:
-                if isinstance(system, Postgres) and operation == "recall":
+                if isinstance(system, Postgres) and operation in sources:
                     continue
                 result = await measure(system, operation, texts, clients, first_client=number)
                 if isinstance(system, Mneme) or operation == "remember":
                     results.setdefault((operation, clients), {}).setdefault(system.name, []).append(result)
         for operation, clients in itertools.product(OPERATIONS, options.clients):
             models = "with" if has_models else "without"
-            print_rows(f"{models} | {servers} | {operation} | {clients}", results[operation, clients])
+            print_rows(f"{memories} | {models} | {servers} | {operation} | {clients}", results[operation, clients])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("directory", help="where a directory for the data is made and removed")
-    parser.add_argument("--memories", type=int, default=1000, help="remembered before the rounds")
+    parser.add_argument("--memories", type=int, nargs="+", default=[1000, 10_000], help="remembered before the rounds")
     parser.add_argument("--requests", type=int, default=100, help="of one kind in one round")
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--servers", type=int, nargs="+", choices=[1, 3], default=[1, 3])
     parser.add_argument("--clients", type=int, nargs="+", default=[1, 16])
     parser.add_argument("--baseline", help="another executable of mneme, which takes turns with the others")
     parser.add_argument("--embedder", help="the executable ann-bench; without it, PostgreSQL is left out")
     options = parser.parse_args()
-    if min(options.memories, options.requests, options.rounds, *options.clients) <= 0:
+    if min(*options.memories, options.requests, options.rounds, *options.clients) <= 0:
         parser.error("the numbers must be above 0")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     subprocess.run([MNEME, "model", "fetch"], stdout=sys.stderr, check=True)
     print("## Remember and recall\n")
-    print(f"{options.memories} memories, then {options.rounds} round(s) of {options.requests} requests of each kind.")
+    print(f"{options.rounds} round(s) of {options.requests} requests of each kind.")
     print("Recalls are not reranked. A ratio is Mneme's figure divided by that of the row.\n")
-    print("| models | servers | request | clients | system | requests/s | p50 ms | ratio | CPU ms | ratio |")
-    print("|---|---:|---|---:|---|" + "---:|" * 5)
-    for has_models, servers in itertools.product((False, True), (1, 3)):
-        uvloop.run(compare(servers, has_models, options))
+    print("| memories | models | servers | request | clients | system | requests/s | p50 ms | ratio | CPU ms | ratio "
+          "| embeddings |")
+    print("|---:|---|---:|---|---:|---|" + "---:|" * 6)
+    for memories, has_models, servers in itertools.product(options.memories, (False, True), options.servers):
+        uvloop.run(compare(memories, servers, has_models, options))
 
 
 if __name__ == "__main__":

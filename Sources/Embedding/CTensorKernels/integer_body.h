@@ -224,15 +224,16 @@ INLINED void VARIANT(integer_panel)(size_t rows, const uint8_t *levels, const ro
 
 static __attribute__((noinline)) ATTRIBUTES void VARIANT(integer_linear)(const float *input, size_t rows, size_t inputs,
                                                                          const void *packed, const float *bias,
-                                                                         size_t outputs, mneme_activation activation,
-                                                                         void *scratch, float *output) {
+                                                                         size_t outputs, size_t start, size_t end,
+                                                                         mneme_activation activation, void *scratch,
+                                                                         float *output) {
     row_range *ranges = scratch;
     uint8_t *levels = (uint8_t *)(ranges + rows);
     for (size_t row = 0; row < rows; row++)
         ranges[row] = VARIANT(round_row)(input + row * inputs, inputs, levels + row * inputs);
-    for (size_t column = 0; column < outputs; column += MNEME_PANEL_WIDTH) {
+    for (size_t column = start; column < end; column += MNEME_PANEL_WIDTH) {
         const panel_terms *terms = (const panel_terms *)((const char *)packed + mneme_rounded_byte_count(column, inputs));
-        size_t ahead = column + MNEME_PANEL_WIDTH < outputs ? mneme_rounded_byte_count(MNEME_PANEL_WIDTH, inputs) : 0;
+        size_t ahead = column + MNEME_PANEL_WIDTH < end ? mneme_rounded_byte_count(MNEME_PANEL_WIDTH, inputs) : 0;
         for (size_t first = 0, count; first < rows; first += count) {
             count = block_height(rows - first, TILE_ROWS);
             float *target = output + first * outputs + column;

@@ -216,8 +216,8 @@ INLINED void VARIANT(attend)(const float *queries, size_t count, size_t stride, 
         }
 }
 
-INLINED void VARIANT(attention_of)(const float *joined, size_t tokens, size_t queries, size_t heads, const size_t width,
-                                   float *scratch, float *output) {
+INLINED void VARIANT(attention_of)(const float *joined, size_t tokens, size_t start, size_t queries, size_t heads,
+                                   const size_t width, float *scratch, float *output) {
     const size_t row_length = heads * width, stride = 3 * row_length;
     float *keys = scratch, *values = keys + tokens * width, *scores = values + tokens * width;
     for (size_t head = 0; head < heads; head++, joined += width, output += width) {
@@ -227,18 +227,19 @@ INLINED void VARIANT(attention_of)(const float *joined, size_t tokens, size_t qu
             __builtin_memcpy(values + token * width, joined + token * stride + 2 * row_length, width * sizeof(float));
         }
         for (size_t first = 0; first < queries; first += TILE_WIDTH)
-            VARIANT(attend)(joined + first * stride, queries - first < TILE_WIDTH ? queries - first : TILE_WIDTH,
-                            stride, keys, values, tokens, (int)width, scores, output + first * row_length, row_length);
+            VARIANT(attend)(joined + (start + first) * stride,
+                            queries - first < TILE_WIDTH ? queries - first : TILE_WIDTH, stride, keys, values, tokens,
+                            (int)width, scores, output + first * row_length, row_length);
     }
 }
 
-KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t queries, size_t heads, size_t head_width,
-                               float *scratch, float *output) {
+KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t start, size_t queries, size_t heads,
+                               size_t head_width, float *scratch, float *output) {
     // With a constant width the loops over it are unrolled.
     if (head_width == MNEME_PANEL_WIDTH)
-        VARIANT(attention_of)(joined, tokens, queries, heads, MNEME_PANEL_WIDTH, scratch, output);
+        VARIANT(attention_of)(joined, tokens, start, queries, heads, MNEME_PANEL_WIDTH, scratch, output);
     else
-        VARIANT(attention_of)(joined, tokens, queries, heads, MNEME_HEAD_WIDTH_MAX, scratch, output);
+        VARIANT(attention_of)(joined, tokens, start, queries, heads, MNEME_HEAD_WIDTH_MAX, scratch, output);
 }
 
 KERNEL void VARIANT(add_normalize)(const float *left, const float *right, size_t rows, size_t width, const float *gain,

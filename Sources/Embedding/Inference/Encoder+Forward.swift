@@ -77,10 +77,10 @@ extension Encoder {
     }
 
     var width: Int { family.width }
-    private var innerWidth: Int { family.innerWidth }
+    var innerWidth: Int { family.innerWidth }
 
     /// Writes the input embeddings to `scratch.state`, and returns the number of tokens.
-    private func lookUp(_ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch) -> Int {
+    func lookUp(_ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch) -> Int {
         let count = texts.reduce(0) { $0 + $1.count }
         precondition(count <= EncoderScratch.tokensMax, "the pass has more tokens than the scratch memory can hold")
         let rowBytes = width * MemoryLayout<Float>.stride
@@ -107,7 +107,7 @@ extension Encoder {
         var offset = 0
         for text in texts {
             kernels.attention(
-                scratch.wide + offset * 3 * width, text.count, firstTokensOnly ? 1 : text.count, Encoder.headCount,
+                scratch.wide + offset * 3 * width, text.count, 0, firstTokensOnly ? 1 : text.count, Encoder.headCount,
                 width / Encoder.headCount, scratch.attention, scratch.change + offset * width)
             offset += text.count
         }
@@ -129,13 +129,14 @@ extension Encoder {
         _ scratch: EncoderScratch
     ) {
         if let integers {
-            integers.linear(input, rows, inputs, step.weights, step.bias, outputs, activation, scratch.levels, output)
+            integers.linear(
+                input, rows, inputs, step.weights, step.bias, outputs, 0, outputs, activation, scratch.levels, output)
         } else {
             kernels.linear(input, rows, inputs, step.weights, step.bias, outputs, activation, output)
         }
     }
 
-    private func normalize(
+    func normalize(
         _ state: UnsafeMutablePointer<Float>, plus change: UnsafePointer<Float>, _ rows: Int, by norm: Norm
     ) {
         kernels.add_normalize(state, change, rows, width, norm.gain, norm.shift, family.epsilon, state)

@@ -105,6 +105,16 @@ public final class TextEmbedder: Sendable {
         return common?.removed(from: vector) ?? vector
     }
 
+    /// Embeds a text or a search query with the help of a second thread, with the same result as without it.
+    public func embed(_ text: String, isQuestion: Bool, helper: HelperThread) -> [Float] {
+        guard model.integers != nil else { return isQuestion ? embed(question: text) : embed(text) }
+        let ids = tokenizer.ids(of: (isQuestion ? prefixes.question : prefixes.text) + text)
+        let vector = scratches.with { first in
+            scratches.with { second in model.embed(ids, scratches: [first, second], helper: helper) }
+        }
+        return common?.removed(from: vector) ?? vector
+    }
+
     /// Returns the network's raw output, without adding a prefix or removing the common direction.
     func plainVectors(of texts: [String]) -> [[Float]] {
         scratches.with { TextEmbedder.vectors(of: texts, tokenizer, model, $0) }

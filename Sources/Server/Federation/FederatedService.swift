@@ -85,6 +85,7 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     func similarTitles(_ query: SimilarTitlesQuery, _ context: ReadContext) async throws(ServiceError) -> [String] {
         try await base.similarTitles(query, context)
     }
+    func mayHaveTitle(_ start: TitleStart) -> Bool { base.mayHaveTitle(start) }
     func status() async -> NodeStatus { await base.status() }
     func metricsText() async -> String { await base.metricsText() }
 }

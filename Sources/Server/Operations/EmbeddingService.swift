@@ -13,11 +13,16 @@ public protocol TextEmbedding: Sendable {
     func embed(_ texts: [String]) -> [[Float]]
     /// Embeds a search query. Some models embed queries differently from stored texts.
     func embed(question: String) -> [Float]
+    /// Embeds a text or a search query, and may give a part of the work to a second thread.
+    func embed(_ text: String, isQuestion: Bool, helper: HelperThread) -> [Float]
 }
 
 extension TextEmbedding {
     public func embed(_ texts: [String]) -> [[Float]] { texts.map { embed($0) } }
     public func embed(question: String) -> [Float] { embed(question) }
+    public func embed(_ text: String, isQuestion: Bool, helper: HelperThread) -> [Float] {
+        isQuestion ? embed(question: text) : embed(text)
+    }
 }
 
 /// Runs an embedding model, on a thread pool or behind an endpoint, with a bounded queue and a cache of recent vectors.
@@ -33,6 +38,8 @@ public final class EmbeddingService: Sendable {
         public var waitingQueriesMax = 256
         /// The maximum number of cached vectors.
         public var cacheCountMax = 4_096
+        /// Whether a text that has the threads to itself is divided between two. That needs two cores.
+        public var dividesLoneTexts = false
         public init() {}
     }
 
@@ -54,6 +61,9 @@ public final class EmbeddingService: Sendable {
     /// Queries have their own cache, because some models embed a query differently from a memory with the same text.
     private let questionCache: EmbeddingCache
     private let waitingQueries = Mutex(0)
+    /// The calls of the local model that are queued or running, including those for the backlog.
+    private let callCount = Atomic(0)
+    private let embeddedCount = Atomic(0)
 
     public convenience init(_ embedder: any TextEmbedding, options: Options = Options()) {
         let pool = NIOThreadPool(numberOfThreads: options.threads)
@@ -78,6 +88,9 @@ public final class EmbeddingService: Sendable {
 
     /// Nil if the model runs in this process.
     public var external: ExternalEmbedder? { if case .external(let embedder, _) = backend { embedder } else { nil } }
+
+    /// The number of texts that the local model has embedded.
+    var embeddedTextCount: Int { embeddedCount.load(ordering: .relaxed) }
 
     /// Why `query` returns nil, in words for any caller. Only those who may monitor the node see an endpoint's errors.
     var unavailability: String {
@@ -116,8 +129,8 @@ public final class EmbeddingService: Sendable {
         switch backend {
         case .local(let embedder, let pool):
             if let known = cache[text] { return known }
-            return await pool.result {
-                cache.vector(of: text) { isQuestion ? embedder.embed(question: $0) : embedder.embed($0) }
+            return await run(on: pool) {
+                cache.vector(of: text) { self.embed($0, isQuestion: isQuestion, by: embedder, pool) }
             }
         case .external(let embedder, _):
             guard embedder.servesQueries else {
@@ -169,18 +182,21 @@ public final class EmbeddingService: Sendable {
     /// - Returns: Nil if the endpoint fails. Otherwise a vector for each text, or nil for a text that it refuses.
     public func compute(_ texts: [String], on threads: NIOThreadPool) async -> [[Float]?]? {
         guard case .local(let embedder, _) = backend else { return await vectors(of: texts, until: nil) }
-        return await threads.result {
+        return await run(on: threads) {
             // On Linux this lowers only this thread's priority. If the call fails, writes just get less CPU time.
             _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
-            return self.cache.vectors(of: texts) { embedder.embed($0) }.map(Optional.some)
+            return self.cache.vectors(of: texts) { self.embed($0, by: embedder) }.map(Optional.some)
         }
     }
 
     private func vectors(of texts: [String], until deadline: ContinuousClock.Instant?) async -> [[Float]?]? {
         switch backend {
         case .local(let embedder, let pool):
-            return await pool.result(until: deadline) {
-                self.cache.vectors(of: texts) { embedder.embed($0) }.map(Optional.some)
+            return await run(on: pool, until: deadline) {
+                self.cache.vectors(of: texts) { missing in
+                    guard missing.count == 1 else { return self.embed(missing, by: embedder) }
+                    return [self.embed(missing[0], isQuestion: false, by: embedder, pool)]
+                }.map(Optional.some)
             }
         case .external(let embedder, _):
             var vectors = texts.map { cache[$0] }
@@ -193,15 +209,33 @@ public final class EmbeddingService: Sendable {
             return vectors
         }
     }
-}
 
-extension NIOThreadPool {
+    private func embed(_ texts: [String], by embedder: any TextEmbedding) -> [[Float]] {
+        embeddedCount.add(texts.count, ordering: .relaxed)
+        return embedder.embed(texts)
+    }
+
+    /// Embeds one text on a thread of the pool, together with another one if nothing else is being embedded.
+    private func embed(
+        _ text: String, isQuestion: Bool, by embedder: any TextEmbedding, _ pool: NIOThreadPool
+    ) -> [Float] {
+        embeddedCount.add(1, ordering: .relaxed)
+        guard options.dividesLoneTexts, callCount.load(ordering: .relaxed) == 1 else {
+            return isQuestion ? embedder.embed(question: text) : embedder.embed(text)
+        }
+        return embedder.embed(text, isQuestion: isQuestion) { job in
+            pool.submit { if case .active = $0 { job() } }
+        }
+    }
+
     /// Runs `body` on the pool. Returns nil if it could not start before the deadline or the pool is stopping.
-    fileprivate func result<Result: Sendable>(
-        until deadline: ContinuousClock.Instant? = nil, _ body: @escaping @Sendable () -> Result
+    private func run<Result: Sendable>(
+        on pool: NIOThreadPool, until deadline: ContinuousClock.Instant? = nil, _ body: @escaping @Sendable () -> Result
     ) async -> Result? {
+        callCount.add(1, ordering: .relaxed)
+        defer { callCount.subtract(1, ordering: .relaxed) }
         do {
-            return try await runIfActive {
+            return try await pool.runIfActive {
                 if let deadline, ContinuousClock.now >= deadline { return nil }
                 return body()
             }

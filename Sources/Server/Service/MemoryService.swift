@@ -211,6 +211,8 @@ public protocol MemoryService: Sendable {
     ) throws(ServiceError) -> Result?
     /// Finds similar titles among all writes that this node has applied. `context` schedules the read, if one is needed.
     func similarTitles(_ query: SimilarTitlesQuery, _ context: ReadContext) async throws(ServiceError) -> [String]
+    /// Returns false only if no title begins like this, among all writes that this node has applied. It never waits.
+    func mayHaveTitle(_ start: TitleStart) -> Bool
     func status() async -> NodeStatus
     /// Returns counters and gauges in Prometheus text format, excluding the `ai_memory_` families that the API adds.
     func metricsText() async -> String
@@ -218,6 +220,8 @@ public protocol MemoryService: Sendable {
 
 /// Helpers. No requirement has a default, so that a service that omits one does not compile.
 extension MemoryService {
+    public func mayHaveTitle(_ start: TitleStart) -> Bool { true }
+
     /// Returns whether commands of feature level 2 can be submitted. A new cluster stays below that level until every
     /// member has been heard from once.
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }

@@ -14,14 +14,23 @@ public struct DerivedTitle: Sendable {
     public let text: String
 
     public init(of content: String) {
-        let words = content.split {
-            $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control }
-        }
-        let line = words.joined(separator: " ")
+        let line = Self.line(of: content)
         let start = WrittenText.trimmed(line.cut(toBytes: Self.bytesMax))
         hash = hexadecimal(SHA256Digest.of(Array(content.utf8)).prefix(6))
         withHash = "\(start)\(start == line ? "" : "…") #\(hash)"
         text = start == content ? content : withHash
+    }
+
+    /// Replaces each run of white space and control characters with one space, and removes those at the ends.
+    private static func line(of content: String) -> String {
+        // Most texts are ASCII, whose bytes are much quicker to split than its characters.
+        guard !ComposedText.isASCII(content) else {
+            return content.utf8.split { !ASCII.isVisible($0) }.map(Substring.init).joined(separator: " ")
+        }
+        let words = content.split {
+            $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control }
+        }
+        return words.joined(separator: " ")
     }
 
     /// Whether this is the title that the memory was given for its first text, and not one that was set since.

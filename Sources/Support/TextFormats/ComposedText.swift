@@ -11,14 +11,14 @@ public enum ComposedText {
 
     /// Returns the NFC form, which is the same for any two canonically equivalent texts.
     public static func of(_ text: String) -> String {
-        guard !isASCII(text), isKnown(text) else { return text }
+        guard !hasOneForm(text), isKnown(text) else { return text }
         return text.precomposedStringWithCanonicalMapping
     }
 
     /// Returns the text and its NFC and NFD forms, without duplicates. Real input is nearly always in one of those
     /// forms.
     public static func variants(of text: String) -> [String] {
-        guard !isASCII(text), isKnown(text) else { return [text] }
+        guard !hasOneForm(text), isKnown(text) else { return [text] }
         var found = [text]
         for form in [text.precomposedStringWithCanonicalMapping, text.decomposedStringWithCanonicalMapping]
         where !found.contains(where: { $0.utf8.elementsEqual(form.utf8) }) {
@@ -37,6 +37,12 @@ public enum ComposedText {
 
     /// Whether `text` contains only ASCII characters.
     public static func isASCII(_ text: String) -> Bool { text.utf8.allSatisfy { $0 < 0x80 } }
+
+    /// Whether `text` has only ASCII, dashes, quotation marks and the ellipsis of a derived title. None of these composes
+    /// or decomposes.
+    private static func hasOneForm(_ text: String) -> Bool {
+        text.unicodeScalars.allSatisfy { $0.isASCII || (0x2010...0x2027).contains($0.value) }
+    }
 
     private static func isKnown(_ text: String) -> Bool {
         text.unicodeScalars.allSatisfy { scalar in

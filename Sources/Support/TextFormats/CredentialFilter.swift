@@ -2,6 +2,10 @@ import Foundation
 
 /// Replaces text that looks like a credential. It goes by form alone, so it misses a password in plain prose.
 public struct CredentialFilter: Sendable {
+    /// The first group of a pattern is the text before the credential, which stays. Patterns are slow, so each runs only
+    /// on a text that contains one of its cues, in any case.
+    private typealias Rule = (cues: [String], pattern: String)
+
     private static let mark = "[credential]"
     private static let names =
         "password|passwd|passphrase|pwd|[_-]pass|secret|token|credentials?|(?:api|access|private|account)[_ -]?key"
@@ -64,50 +68,106 @@ public struct CredentialFilter: Sendable {
     private static let codeName =
         #"(?=[\w-]{0,100}20\d{6}|(?:[A-Z]{1,10}-?)?\d{3,}[_-])(?>\#(nameParts)){1,60}+(?![\w+=-])"#
         + #"|20\d{12}_[A-Z][a-z]{2}"#
-    /// The first group of each pattern is the text before the credential, which stays.
-    private static let patterns = [
-        #"()-----BEGIN [A-Z ]{0,30}PRIVATE KEY[A-Z ]{0,10}-----[\s\S]*?(?:-----END [A-Z ]{1,50}-----|\z)"#,
+    /// A text that matches `names` contains one of these.
+    private static let nameCues = ["pass", "pwd", "secret", "token", "credential", "key"]
+    private static let rules: [Rule] = [
+        (
+            ["-----BEGIN "],
+            #"()-----BEGIN [A-Z ]{0,30}PRIVATE KEY[A-Z ]{0,10}-----[\s\S]*?(?:-----END [A-Z ]{1,50}-----|\z)"#
+        ),
         // The password in a URL, and in the option of curl.
-        #"(://[^\s/:@]{0,100}:)(?!\$\{\w+\}@)[^\s/]{1,200}(?=@)"#,
-        #"(\s(?:-u|--user) ["']?[^\s:]{1,100}:)(?!(?<=\d:)\d+\s)\#(isSecret)[^\s"']+"#,
+        (["://"], #"(://[^\s/:@]{0,100}:)(?!\$\{\w+\}@)[^\s/]{1,200}(?=@)"#),
+        (["-u"], #"(\s(?:-u|--user) ["']?[^\s:]{1,100}:)(?!(?<=\d:)\d+\s)\#(isSecret)[^\s"']+"#),
         // The address of a Slack webhook is its key.
-        #"(hooks\.slack\.com/services/)[\w/]+"#,
+        (["slack"], #"(hooks\.slack\.com/services/)[\w/]+"#),
         // Keys with the prefix of their issuer, and JSON Web Tokens.
-        #"()\b(?:mneme_|sk-|[sr]k_(?:live|test)_|gh[pousr]_|github_pat_|glpat-|xox[a-z]-|hf_|npm_|pypi-|AIza)"#
-            + #"(?=[\w-]{0,100}[A-Z\d])[\w-]{16,}"#,
-        #"()\b(?:AKIA|ASIA)[A-Z\d]{16}\b"#, #"()(?<![\w-])eyJ[\w-]{8,}+\.[\w-]{8,}+\.[\w-]*"#,
-        #"(?i)(\b(?:bearer|authorization: *(?:basic|token)) +)(?=\S{0,100}[\d=_]|\S{16})[\w.~+/=-]{8,}"#,
+        (
+            ["_", "sk-", "glpat-", "xox", "pypi-", "AIza"],
+            #"()\b(?:mneme_|sk-|[sr]k_(?:live|test)_|gh[pousr]_|github_pat_|glpat-|xox[a-z]-|hf_|npm_|pypi-|AIza)"#
+                + #"(?=[\w-]{0,100}[A-Z\d])[\w-]{16,}"#
+        ),
+        (["AKIA", "ASIA"], #"()\b(?:AKIA|ASIA)[A-Z\d]{16}\b"#),
+        (["eyJ"], #"()(?<![\w-])eyJ[\w-]{8,}+\.[\w-]{8,}+\.[\w-]*"#),
+        (
+            ["bearer", "authorization"],
+            #"(?i)(\b(?:bearer|authorization: *(?:basic|token)) +)(?=\S{0,100}[\d=_]|\S{16})[\w.~+/=-]{8,}"#
+        ),
         // The value of a setting or an option whose name suggests a secret.
-        #"(?i)((?:\#(names))(?:[_-]\w{1,30})?\#(assignment))\#(value)"#,
-        #"(?i)(<(?:\#(names))>)[^<\s]{4,500}(?=</)"#, #"(?i)(\b(?:password|identified by) )'[^'\n]{1,500}'"#,
-        #"(\bsshpass -p ?|\brequirepass |\bmachine \S+\s+login \S+\s+password )\#(value)"#,
-        #"(\bvault login (?![-a-z]+=|-)|\bnet user \S+ (?=\S+ /))\#(value)"#,
-        #"(\becho (?:-n )?)\#(value)(?= ?\|\#(arguments)(?:--password-stdin|--with-token|sudo -S|chpasswd))"#,
-        #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)|\b(?:password|passphrase) is:? )\#(value)"#,
-        #"(?i)(\b(?:\#(names)) (?:is:? )?)\#(isSecret)(?=\S{0,100}\d)\S{8,}"#,
+        (nameCues, #"(?i)((?:\#(names))(?:[_-]\w{1,30})?\#(assignment))\#(value)"#),
+        (["</"], #"(?i)(<(?:\#(names))>)[^<\s]{4,500}(?=</)"#),
+        (["password", "identified"], #"(?i)(\b(?:password|identified by) )'[^'\n]{1,500}'"#),
+        (["pass"], #"(\bsshpass -p ?|\brequirepass |\bmachine \S+\s+login \S+\s+password )\#(value)"#),
+        (["vault", "net user"], #"(\bvault login (?![-a-z]+=|-)|\bnet user \S+ (?=\S+ /))\#(value)"#),
+        (
+            ["echo"],
+            #"(\becho (?:-n )?)\#(value)(?= ?\|\#(arguments)(?:--password-stdin|--with-token|sudo -S|chpasswd))"#
+        ),
+        (
+            nameCues,
+            #"(?i)(--[a-z-]{0,20}(?:\#(names)|pass(?<=--pass)) (?!-)|\b(?:password|passphrase) is:? )\#(value)"#
+        ),
+        (nameCues, #"(?i)(\b(?:\#(names)) (?:is:? )?)\#(isSecret)(?=\S{0,100}\d)\S{8,}"#),
         // A long run of both cases and digits. Commit hashes and UUIDs have only one case.
-        #"()(?<![\w+-])(?=[\w+-]{0,100}[a-z])(?=[\w+-]{0,100}[A-Z])(?=(?:[A-Za-z_+-]{0,100}\d){3})"#
-            + #"(?!\#(codeName))[\w+-]{32,}=*"#,
+        (
+            (0...9).map { String($0) },
+            #"()(?<![\w+-])(?=[\w+-]{32})(?=[\w+-]{0,100}[a-z])(?=[\w+-]{0,100}[A-Z])(?=(?:[A-Za-z_+-]{0,100}\d){3})"#
+                + #"(?!\#(codeName))[\w+-]{32,}=*"#
+        ),
     ]
 
-    private let expressions: [NSRegularExpression]
+    private let expressions: [(cues: [[UInt8]]?, expression: NSRegularExpression)]
 
     /// Compiles the patterns, which takes some milliseconds.
-    public init() throws {
-        let options = Self.commands.map { #"(\b(?:\#($0))\b\#(Self.arguments)\s\#($1))(?!-|[\d.]+:\d)\#(Self.value)"# }
-        expressions = try (Self.patterns + options).map { try NSRegularExpression(pattern: $0) }
+    public init() throws { try self.init(usesCues: true) }
+
+    /// - Parameter usesCues: False runs every pattern on every text, which is the reference for tests.
+    package init(usesCues: Bool) throws {
+        let options: [Rule] = Self.commands.map { command, option in
+            let pattern = #"(\b(?:\#(command))\b\#(Self.arguments)\s\#(option))(?!-|[\d.]+:\d)\#(Self.value)"#
+            return (Self.literalStarts(of: command), pattern)
+        }
+        expressions = try (Self.rules + options).map { rule in
+            (usesCues ? rule.cues.map(Self.folded) : nil, try NSRegularExpression(pattern: rule.pattern))
+        }
     }
 
     /// Replaces the credentials in `text`, and returns their number.
     public func redact(_ text: inout String) -> Int {
         var count = 0
-        for expression in expressions {
+        var folded = Self.folded(text)
+        for (cues, expression) in expressions {
+            guard cues?.contains(where: { Self.contains($0, in: folded) }) ?? true else { continue }
             let range = NSRange(location: 0, length: text.utf16.count)
             let found = expression.numberOfMatches(in: text, range: range)
             guard found > 0 else { continue }
             count += found
             text = expression.stringByReplacingMatches(in: text, range: range, withTemplate: "$1" + Self.mark)
+            folded = Self.folded(text)
         }
         return count
+    }
+
+    /// Returns the letters and digits with which each alternative of a pattern must start.
+    private static func literalStarts(of pattern: String) -> [String] {
+        pattern.split(separator: "|").map { alternative in
+            let rest = alternative.trimmingPrefix("(?:")
+            let start = rest.prefix { $0.isLetter || $0.isNumber }
+            return String(rest.dropFirst(start.count).hasPrefix("?") ? start.dropLast() : start)
+        }
+    }
+
+    /// Both steps are needed for the letters that a pattern takes for ASCII ones, such as `ß` and the Kelvin sign.
+    private static func folded(_ text: String) -> [UInt8] { Array(text.lowercased().uppercased().utf8) }
+
+    private static func contains(_ cue: [UInt8], in text: [UInt8]) -> Bool {
+        text.withUnsafeBytes { bytes in
+            guard var next = bytes.baseAddress, bytes.count >= cue.count else { return false }
+            let end = next + bytes.count - cue.count + 1
+            while let found = memchr(next, Int32(cue[0]), end - next) {
+                if memcmp(found, cue, cue.count) == 0 { return true }
+                next = UnsafeRawPointer(found) + 1
+            }
+            return false
+        }
     }
 }

@@ -78,15 +78,15 @@ static void compare_linear(const mneme_kernels *portable, size_t rows, size_t in
     const mneme_integer_kernels *integers = mneme_integer_kernels_at(0);
     if (!integers) return;
     mneme_round_weights(integers, weights, OUTPUTS, inputs, packed);
-    integers->linear(input, rows, inputs, packed, weights, OUTPUTS, activation, scratch, actual);
+    integers->linear(input, rows, inputs, packed, weights, OUTPUTS, 0, OUTPUTS, activation, scratch, actual);
     require_close("8-bit linear", rows * OUTPUTS, 0.03f);
 }
 
 static void compare_layers(const mneme_kernels *portable, size_t tokens, size_t head_width) {
     const mneme_kernels *selected = mneme_kernels_at(0);
     size_t heads = 2, width = heads * head_width;
-    portable->attention(input, tokens, tokens, heads, head_width, scratch, expected);
-    selected->attention(input, tokens, tokens, heads, head_width, scratch, actual);
+    portable->attention(input, tokens, 0, tokens, heads, head_width, scratch, expected);
+    selected->attention(input, tokens, 0, tokens, heads, head_width, scratch, actual);
     require_close("attention", tokens * width, 1e-5f);
     portable->add_normalize(input, weights, tokens, width, weights, input, 1e-12f, expected);
     selected->add_normalize(input, weights, tokens, width, weights, input, 1e-12f, actual);

@@ -13,6 +13,7 @@ import struct RaftCore.SplitMix64
     private struct Generator {
         static let words = [
             "walk", "walks", "Walked", "hill", "hills", "10:30", "10", "30", "café", "C++", "港口城市", "港", "-", "sea",
+            "Sea", "now", "yesterday",
         ]
         var random: SplitMix64
 
@@ -24,7 +25,11 @@ import struct RaftCore.SplitMix64
         }
 
         mutating func store(_ id: String) -> Command {
-            .store(storing(id, title: "\(id) 10", content: text(), namespace: namespace(), tags: [text(wordsMax: 1)]))
+            let content = text()
+            // A memory whose title begins with its text is a fact.
+            let title = number(below: 2) == 0 ? "\(id) 10" : "\(content) \(id)"
+            return .store(
+                storing(id, title: title, content: content, namespace: namespace(), tags: [text(wordsMax: 1)]))
         }
 
         mutating func batch() -> [CommandEnvelope] { (0...number(below: 4)).map { _ in envelope(command()) } }
@@ -81,6 +86,13 @@ import struct RaftCore.SplitMix64
                 results.append(try reader.recall(query, now: time(0)).hits)
                 // A key's rows are few, so only a recall without one uses the posting lists.
                 results.append(try reader.recall(RecallQuery(context: text, limit: 30), now: time(0)).hits)
+                for offset in [-840, 840] {
+                    var dated = RecallQuery(context: "\(text) on \(time(-86_400).prefix(10))", limit: 30)
+                    dated.namespaces = reader.namespaces
+                    dated.utcOffsetMinutes = offset
+                    dated.wantsLaterFacts = true
+                    results.append(try reader.recall(dated, now: time(0)).hits)
+                }
                 query.ranking = .compat
                 results.append(try reader.recall(query, now: time(0)).hits)
             }
@@ -103,6 +115,30 @@ import struct RaftCore.SplitMix64
 
     @Test func `ids and scores are equal with and without the caches`() throws {
         try compare(seed: 1, cacheBytes: 64 << 20)
+    }
+
+    @Test func `a fact is dated anew when a recall promotes it, which keeps its version`() throws {
+        let test = try store(cacheBytes: 1 << 20)
+        let texts = ["The sea wall is red", "The sea wall is blue"]
+        for (offset, text) in texts.enumerated() {
+            try test.apply([envelope(.store(storing("m\(offset)", title: text, content: text, at: Int64(offset))))])
+        }
+        func laterIDs() throws -> [String] {
+            var query = RecallQuery(context: "sea wall")
+            query.wantsLaterFacts = true
+            let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(9)).hits
+            }
+            return hits.flatMap { $0.laterFacts ?? [] }.map(\.memory.id)
+        }
+        #expect(try laterIDs() == ["m1"])
+        let touch = TouchCommand(
+            ids: Array(repeating: "m0", count: 5), at: time(5), atNanoseconds: 0, shortStepSeconds: 0, midStepSeconds: 0
+        )
+        try test.apply([envelope(.touch(touch))])
+        let cached = try laterIDs()
+        test.store.index.rowTexts.removeAll()
+        #expect(cached == ["m0"])
+        #expect(try laterIDs() == cached)
     }
 
     @Test(arguments: 2...4 as ClosedRange<UInt64>, [1 << 20, 48 << 10, 5 << 10])

@@ -38,10 +38,10 @@ typedef struct mneme_kernels {
                             const float *_Nonnull bias, size_t outputs, mneme_activation activation,
                             float *_Nonnull output);
 
-    /// Attention of the first `queries` tokens of one text to all of its tokens. `joined` is
+    /// Attention of `queries` tokens of one text, from `start` on, to all of its tokens. `joined` is
     /// [tokens][3][heads][head_width]: queries, keys, values; `output` is [queries][heads][head_width]. `scratch`
     /// holds mneme_attention_scratch_count(tokens) floats.
-    void (*_Nonnull attention)(const float *_Nonnull joined, size_t tokens, size_t queries, size_t heads,
+    void (*_Nonnull attention)(const float *_Nonnull joined, size_t tokens, size_t start, size_t queries, size_t heads,
                                size_t head_width, float *_Nonnull scratch, float *_Nonnull output);
 
     /// output = layer norm of (left + right), row by row. `output` may be `left` or `right`. `width`: a multiple of 16.
@@ -81,10 +81,11 @@ typedef struct mneme_integer_kernels {
 
     /// As the `linear` of floats, with every row of `input` rotated and rounded to 256 levels. `inputs`: a multiple of
     /// the rotation's width, at most MNEME_INPUTS_MAX. `packed` comes from mneme_round_weights for this variant;
-    /// `scratch` holds mneme_levels_byte_count(rows, inputs) bytes. Both are aligned like floats.
+    /// `scratch` holds mneme_levels_byte_count(rows, inputs) bytes. Both are aligned like floats. It computes only the
+    /// outputs from `start` up to `end`, which are multiples of the panel width.
     void (*_Nonnull linear)(const float *_Nonnull input, size_t rows, size_t inputs, const void *_Nonnull packed,
-                            const float *_Nonnull bias, size_t outputs, mneme_activation activation,
-                            void *_Nonnull scratch, float *_Nonnull output);
+                            const float *_Nonnull bias, size_t outputs, size_t start, size_t end,
+                            mneme_activation activation, void *_Nonnull scratch, float *_Nonnull output);
 
     /// The rotation that `linear` applies to a row. It also stretches, by the root of its width.
     void (*_Nonnull rotate)(const float *_Nonnull row, size_t count, float *_Nonnull output);

@@ -50,7 +50,10 @@ struct MemoryLines {
 
     /// Shortens only generated ids, because imported ones often begin alike.
     static func shortID(_ id: String) -> String {
-        id.wholeMatch(of: /[0-9a-f]{8}-[0-9a-f-]{27}/) == nil ? id.escapedLine : String(id.prefix(shortIDLength))
+        let isUUID =
+            id.utf8.count == 36 && id.utf8.prefix { $0 != UInt8(ascii: "-") }.count == 8
+            && id.utf8.allSatisfy("0123456789abcdef-".utf8.contains)
+        return isUUID ? String(id.prefix(shortIDLength)) : id.escapedLine
     }
 
     /// Indents all lines but the first, so that no text can pass for another memory.

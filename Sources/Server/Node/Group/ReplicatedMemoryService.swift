@@ -307,6 +307,11 @@ final class ReplicatedMemoryService: MemoryService {
         return try await schedule(readContext) { [store] in try store.loadSimilarTitles(query, until: $0) }
     }
 
+    func mayHaveTitle(_ start: TitleStart) -> Bool {
+        // The search that follows reports the failure.
+        (try? store.mayHaveTitle(start)) ?? true
+    }
+
     private func schedule<Result: Sendable>(
         _ readContext: ReadContext, _ read: @escaping @Sendable (ReadInterruption) throws -> Result
     ) async throws(ServiceError) -> Result {

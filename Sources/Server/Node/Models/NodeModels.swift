@@ -85,8 +85,11 @@ final class NodeModels: Sendable {
             let definition = status.external(tag)
             if let loaded = service(tag), loaded.external?.model == definition { return loaded }
             let external = definition.map { ExternalEmbedder($0, environment: files.environment, logger: logger) }
-            guard let service = external.map({ EmbeddingService($0) }) ?? open(tag).map({ EmbeddingService($0) })
-            else { return nil }
+            var options = EmbeddingService.Options()
+            options.dividesLoneTexts = ResourceLimits.coreCount > 1
+            let service =
+                external.map { EmbeddingService($0) } ?? open(tag).map { EmbeddingService($0, options: options) }
+            guard let service else { return nil }
             state.withLock { $0.loaded.append(service) }
             return service
         }

@@ -122,7 +122,7 @@ extension ClusterAdmin {
         }
     }
 
-    /// The metrics of embedding endpoints, in Prometheus text format. They are 0 without an external model.
+    /// The metrics of embedding in Prometheus text format. Those of endpoints are 0 without an external model.
     func externalModelMetrics() async -> String {
         let (status, health) = (await service.status(), externalModels.map(\.health))
         var refused = 0
@@ -137,6 +137,8 @@ extension ClusterAdmin {
             "failures_total", .counter, "Requests to the endpoint that failed.", health.reduce(0) { $0 + $1.failures })
         text.metric("refused_texts", .gauge, "Memories and records whose texts the endpoint refused.", refused)
         text.metric("requests_total", .counter, "Requests to the endpoint.", health.reduce(0) { $0 + $1.requests })
+        let embedded = operations.embedding?.embeddedTextCount ?? 0
+        text.metric("texts_total", .counter, "Texts that the current built-in model has embedded.", embedded)
         return text.string
     }
 }

@@ -1,6 +1,8 @@
 // What a writer is told about the memories that resemble its text. It can judge whether they are still true.
 
 import JSON
+import NIOCore
+import NIOPosix
 
 extension MemoryOperations {
     /// One model's vectors of a text, one for each passage.
@@ -64,19 +66,22 @@ extension MemoryOperations {
     private func withTimeLimit<Value: Sendable>(
         of caller: Caller, _ work: @escaping @Sendable (_ deadline: ContinuousClock.Instant) async throws -> Value
     ) async -> Value? {
-        let deadline =
-            ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 2 * Self.waitMillisecondsMax)) / 2
+        let limit = Duration.milliseconds(caller.milliseconds(atMost: 2 * Self.waitMillisecondsMax)) / 2
+        let deadline = ContinuousClock.now + limit
         // A task group would wait for the model, which cannot be cancelled.
         let (results, result) = AsyncStream<Value>.makeStream()
-        let worker = Task {
+        // The work and its timer stay on the request's event loop, because each other thread would have to be woken.
+        let executor = withUnsafeCurrentTask { $0?.unownedTaskExecutor?.asTaskExecutor() }
+        let loop = MultiThreadedEventLoopGroup.currentEventLoop ?? MultiThreadedEventLoopGroup.singleton.next()
+        let worker = Task(executorPreference: executor) {
             defer { result.finish() }
             result.yield(try await work(deadline))
         }
-        let timer = Task {
-            try await Task.sleep(until: deadline)
-            result.finish()
+        let timer = loop.scheduleTask(in: TimeAmount(limit)) { result.finish() }
+        defer {
+            worker.cancel()
+            timer.cancel()
         }
-        defer { for task in [worker, timer] { task.cancel() } }
         return await results.first { _ in true }
     }
 

@@ -22,6 +22,7 @@ extension MemoryOperations {
         scope.reach = .exact
         let reach = RecallReach(scope, readable: caller.readableNamespaces)
         let stamp = try await barrier(caller.consistency, caller)
+        guard service.mayHaveTitle(TitleStart(of: text, in: namespace)) else { return text }
         let now = now().text
         return try await read("spelling", caller, after: stamp, reach: reach) { (reader) throws(StoreError) in
             let candidates = try Self.memories(withWordsOf: text, in: namespace, reader, now: now)

@@ -9,6 +9,7 @@ public enum TextWarnings {
 
     /// Warns unless only the first letter or a full stop differs, because `Polish` may not mean `polish`.
     private static func spelling(of sent: String, storedAs stored: String, id: String) -> String? {
+        guard sent != stored else { return nil }
         let texts = [sent, stored].map { WrittenText.trimmed($0).dropFirst().filter { !".。".contains($0) } }
         guard texts[0] != texts[1] else { return nil }
         return "The stored text differs in case or final punctuation. If that matters, correct \(id)."

@@ -8,6 +8,8 @@ struct RecallTerms {
         /// The word and its inflected forms. Empty if searching for them would be too expensive.
         var forms: [String]
     }
+    /// The text that the terms come from.
+    let context: String
     let terms: [Term]
 
     /// Maximum number of terms per query. Further terms are ignored.
@@ -26,6 +28,7 @@ struct RecallTerms {
 
     /// - Parameter segmenter: the tokenizer of the full-text index; nil for the old (unicode61) index.
     init(_ context: String, _ segmenter: TextSegmenter? = nil) {
+        self.context = context
         var seen = Set<String>(minimumCapacity: 12)
         var names: Set<String> = []
         var words: [String] = []

@@ -44,11 +44,11 @@ struct Relevance {
     private let isModelEnglish: Bool
     private let isQueryUnreadable: Bool
 
-    init(of query: RecallQuery, _ segmenter: TextSegmenter) {
+    init(of query: RecallQuery, terms: RecallTerms? = nil, _ segmenter: TextSegmenter) {
         self.segmenter = segmenter
         (isPrompt, isModelEnglish) = (query.isPrompt == true, query.isModelEnglish == true)
         isQueryUnreadable = isModelEnglish && query.isInOtherScript
-        let all = RecallTerms(query.context, segmenter).terms
+        let all = (terms ?? RecallTerms(query.context, segmenter)).terms
         let countsTopics = isPrompt || (isQueryUnreadable && all.count > Self.keywordTermsMax)
         words = Words(countsTopics ? TopicWords.terms(of: query.context, segmenter) : all, segmenter)
     }
@@ -92,21 +92,23 @@ struct Relevance {
         let shared = words.matcher.count(in: text)
         func share(of count: Int) -> Double { min(1, Double(shared) / Double(max(1, count))) }
         if hasCosine { return Self.allWords * share(of: words.count) * share(of: words.count) }
+        guard shared > 0 else { return 0 }
         // The share is that of the shorter text, so that a long prompt can find a short memory.
-        return Self.allWordsAlone * share(of: min(words.count, contentWordCount(of: text)))
+        return Self.allWordsAlone * share(of: contentWordCount(of: text, atMost: words.count))
     }
 
     /// Counts the distinct words of a text's beginning, without stop words.
-    private func contentWordCount(of text: String) -> Int {
+    private func contentWordCount(of text: String, atMost countMax: Int) -> Int {
         var start = text.utf8.count <= Self.countedLength ? text : String(text.prefix(Self.countedLength))
-        var found = Set<IntegerKey>(minimumCapacity: start.utf8.count / 4)
+        var found = Set<IntegerKey>(minimumCapacity: countMax)
         _ = start.withUTF8 { bytes in
             segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: .query) { word, _ in
-                found.insert(IntegerKey(TokenSequence.hash(word)))
-                return 0
+                let hash = IntegerKey(TokenSequence.hash(word))
+                if !Self.stopWords.contains(hash) { found.insert(hash) }
+                return found.count < countMax ? 0 : 1
             }
         }
-        return found.count { !Self.stopWords.contains($0) }
+        return min(found.count, countMax)
     }
 }
 
@@ -121,14 +123,19 @@ extension StoreReader {
     func relevantHits(
         _ query: RecallQuery, atLeast minScore: Double, _ view: RecallView, now: String
     ) throws(StoreError) -> [RecallHit] {
-        let relevance = Relevance(of: query, database.segmenter)
+        // The agent's tool also asks for conversations and notes, which most projects lack.
+        guard RowFilter(query, now: now, directory: view.directory).namespaceRows(view.directory) != 0 else {
+            return []
+        }
+        let terms = segmenter.map { RecallTerms(query.context, $0) }
+        let relevance = Relevance(of: query, terms: terms, database.segmenter)
         let visibility = visibilityScope(from: query.asAgent)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var wide = query
         wide.limit = max(query.limit, Self.relevantCandidatesMin)
         wide.wantsSequence = query.isMemoryText != true
         while true {
-            let found = try defaultHits(wide, view, now: now)
+            let found = try defaultHits(wide, terms: terms, view, now: now)
             var kept: [RecallHit] = []
             var droppedCount = 0
             var successors = Set<String>()

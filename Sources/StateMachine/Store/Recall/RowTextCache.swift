@@ -1,7 +1,7 @@
 import Synchronization
 import VectorIndex
 
-/// Caches the hashed texts of the rows that reads have scanned.
+/// Caches what reads derive from a row alone: its hashed text, its `Fact` and its `MemoryTimes`. None holds any text.
 ///
 /// An entry is used only for the version of the row that the reader's snapshot has, so apply need not invalidate it.
 final class RowTextCache: Sendable {
@@ -11,9 +11,15 @@ final class RowTextCache: Sendable {
         /// A copy of `text.address`, which can be read without touching the text.
         var address: UInt
     }
+    private struct Part {
+        var texts: [IntegerKey: Entry] = [:]
+        var facts: [IntegerKey: (version: UInt64, fact: Fact)] = [:]
+        var times: [IntegerKey: (version: UInt64, times: MemoryTimes)] = [:]
+        var heapBytes = 0
+    }
     private struct State {
         /// Rows are divided by their number, and a full cache empties these parts in turn.
-        var parts = [[IntegerKey: Entry]](repeating: [:], count: RowTextCache.partCount)
+        var parts = [Part](repeating: Part(), count: RowTextCache.partCount)
         var nextEvicted = 0
         var heapBytes = 0
     }
@@ -44,27 +50,58 @@ final class RowTextCache: Sendable {
         state.withLock { state in
             // A namespace's texts are spread over the heap, and retaining them would wait for each in turn.
             for row in rows {
-                guard let address = state.parts[Int(row) % Self.partCount][IntegerKey(row)]?.address else { continue }
+                guard let address = state.parts[Int(row) % Self.partCount].texts[IntegerKey(row)]?.address else {
+                    continue
+                }
                 prefetch(address &- Self.prefetched.before, byteCount: Self.prefetched.count)
             }
             return rows.map { row in
-                guard let known = state.parts[Int(row) % Self.partCount][IntegerKey(row)] else { return nil }
+                guard let known = state.parts[Int(row) % Self.partCount].texts[IntegerKey(row)] else { return nil }
                 return known.version == version(row) ? known.text : nil
             }
         }
     }
 
+    func fact(of row: Int64, version: UInt64) -> Fact? {
+        let known = state.withLock { $0.parts[Int(row) % Self.partCount].facts[IntegerKey(row)] }
+        return known?.version == version ? known?.fact : nil
+    }
+
+    func times(of row: Int64, version: UInt64) -> MemoryTimes? {
+        let known = state.withLock { $0.parts[Int(row) % Self.partCount].times[IntegerKey(row)] }
+        return known?.version == version ? known?.times : nil
+    }
+
     func insert(_ text: TokenSequence, row: Int64, version: UInt64) {
-        guard text.heapBytes <= bytesMax else { return }
+        let entry = Entry(version: version, text: text, address: text.address)
+        insert(text.heapBytes, row: row) { $0.texts.updateValue(entry, forKey: IntegerKey(row))?.text.heapBytes }
+    }
+
+    func insert(_ fact: Fact, row: Int64, version: UInt64) {
+        insert(fact.heapBytes, row: row) {
+            $0.facts.updateValue((version, fact), forKey: IntegerKey(row))?.fact.heapBytes
+        }
+    }
+
+    func insert(_ times: MemoryTimes, row: Int64, version: UInt64) {
+        insert(times.heapBytes, row: row) {
+            $0.times.updateValue((version, times), forKey: IntegerKey(row))?.times.heapBytes
+        }
+    }
+
+    /// Makes room for a value of this size.
+    /// - Parameter store: Stores the value, and returns the size of the one that it replaces.
+    private func insert(_ bytes: Int, row: Int64, store: (inout Part) -> Int?) {
+        guard bytes <= bytesMax else { return }
         state.withLock { state in
-            while state.heapBytes + text.heapBytes > bytesMax {
-                let evicted = exchange(&state.parts[state.nextEvicted], with: [:])
-                state.heapBytes -= evicted.values.reduce(0) { $0 + $1.text.heapBytes }
+            while state.heapBytes + bytes > bytesMax {
+                state.heapBytes -= exchange(&state.parts[state.nextEvicted], with: Part()).heapBytes
                 state.nextEvicted = (state.nextEvicted + 1) % Self.partCount
             }
-            let entry = Entry(version: version, text: text, address: text.address)
-            let old = state.parts[Int(row) % Self.partCount].updateValue(entry, forKey: IntegerKey(row))
-            state.heapBytes += text.heapBytes - (old?.text.heapBytes ?? 0)
+            let part = Int(row) % Self.partCount
+            let growth = bytes - (store(&state.parts[part]) ?? 0)
+            state.parts[part].heapBytes += growth
+            state.heapBytes += growth
         }
     }
 

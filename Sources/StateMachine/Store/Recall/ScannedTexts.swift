@@ -22,6 +22,11 @@ struct ScannedTexts {
         }
     }
 
+    func among(_ rows: [Int64]) -> ScannedTexts {
+        let wanted = Set(rows.lazy.map { IntegerKey($0) })
+        return ScannedTexts(texts: texts.filter { wanted.contains(IntegerKey($0.row)) })
+    }
+
     /// Scores the rows as `word_rank` does, newest first.
     /// - Parameter words: the first of the terms that were looked for.
     func ranks(

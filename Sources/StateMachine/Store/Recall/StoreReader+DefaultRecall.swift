@@ -75,18 +75,21 @@ extension StoreReader {
 
     /// Runs the default ranking. The in-memory filter may pass rows that SQL rejects, so the search is repeated with
     /// more candidates if too few remain.
-    func defaultHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
+    /// - Parameter terms: The terms of the query, if the caller has them already.
+    func defaultHits(
+        _ query: RecallQuery, terms: RecallTerms? = nil, _ view: RecallView, now: String
+    ) throws(StoreError) -> [RecallHit] {
         var pool = max(Bounds.pool, 3 * query.limit)
         var isFirst = true
         while true {
-            let candidates = try defaultCandidates(query, view, pool: pool, rareWordsSuffice: isFirst, now: now)
+            let candidates = try defaultCandidates(query, terms, view, pool: pool, rareWordsSuffice: isFirst, now: now)
             let found = try verifiedWithBonus(candidates, query, view, now: now)
             let isFull = found.hits.count >= Int(StoreReader.limit(query.limit))
             if found.refused == 0 || isFull { return found.hits }
             if !isFirst, found.refused >= Bounds.pool {
                 // A larger pool may still be filled by rows that SQL rejects, so switch to an exact filter.
                 let exact = try exactView(view, for: query, now: now)
-                let passing = try defaultCandidates(query, exact, pool: pool, rareWordsSuffice: false, now: now)
+                let passing = try defaultCandidates(query, terms, exact, pool: pool, rareWordsSuffice: false, now: now)
                 return try verifiedWithBonus(passing, query, exact, now: now).hits
             }
             if !isFirst { return found.hits }
@@ -96,7 +99,8 @@ extension StoreReader {
     }
 
     private func defaultCandidates(
-        _ query: RecallQuery, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool, now: String
+        _ query: RecallQuery, _ parsed: RecallTerms?, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool,
+        now: String
     ) throws(StoreError) -> [RecallCandidate] {
         let filter = narrowedFilter(for: query, view, now: now)
         let constraint = timeConstraint(query, now: now)
@@ -105,9 +109,11 @@ extension StoreReader {
         var query = query
         query.context =
             query.isPrompt == true ? TopicWords.searched(for: query, database.segmenter) : foreign ?? query.context
+        let terms = parsed.flatMap { $0.context == query.context ? $0 : nil } ?? RecallTerms(query.context, segmenter)
         var fromPeriod: [Int64: RecallCandidate] = [:]
         if case .within(let periods) = constraint {
-            fromPeriod = try candidates(createdIn: periods, query, view, filter, downweighted: downweighted)
+            fromPeriod = try candidates(
+                createdIn: periods, query, view, filter, terms: terms, downweighted: downweighted)
         }
         // No row is from that period, so the query may be quoting an old memory that says *last week*. Use the full
         // term weights.
@@ -121,7 +127,7 @@ extension StoreReader {
             ? WordScores()
             : try wordScores(
                 query, view, filter, wanted: wanted, rareOnesSuffice: rareWordsSuffice, near: nearest?.map(\.row) ?? [],
-                downweighted: downweighted)
+                terms: terms, downweighted: downweighted)
         let background = (query.ranking == .default ? neighbours ?? [] : []).prefix(Bounds.pool)
         let centroid =
             basis.map(\.centroid) ?? CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual)
@@ -157,11 +163,11 @@ extension StoreReader {
     /// - Parameter downweighted: terms that get a lower weight than their IDF.
     func wordScores(
         _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter, wanted: Int, rareOnesSuffice: Bool,
-        near: [Int64], downweighted: Set<String> = []
+        near: [Int64], terms: RecallTerms? = nil, downweighted: Set<String> = []
     ) throws(StoreError) -> WordScores {
         let selectivity = view.selectivity(filter)
         let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * selectivity))
-        let terms = RecallTerms(query.context, segmenter)
+        let terms = terms ?? RecallTerms(query.context, segmenter)
         var counted = try counted(terms, view)
         for (offset, term) in terms.terms.enumerated() where downweighted.contains(term.word) {
             counted[offset].weight *= Weights.relativeWord
@@ -202,13 +208,13 @@ extension StoreReader {
         // If there are fewer than `wanted` matches, they are already all the rows that contain any term.
         if scores.ranks.count >= wanted || allTermRanks == nil {
             // Score candidates against all terms, however they were retrieved. Interleave both kinds, best first.
-            let best = rareTermRanks.keys.sorted { (rareTermRanks[$0] ?? 0, $0) > (rareTermRanks[$1] ?? 0, $1) }
+            let best = rareTermRanks.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.map(\.key)
             let rows = (Array(near.enumerated()) + Array(best.enumerated())).sorted { $0.offset < $1.offset }
             let unranked = rows.map(\.element).filter { scores.ranks[$0] == nil }
-            if let all = scanned?.ranks(by: phrases, averageLength: length) {
-                let candidates = Set(unranked)
-                for (row, rank) in all where candidates.contains(row) { scores.ranks[row] = rank }
-            } else {
+            if let scanned {
+                let found = scanned.among(unranked).ranks(by: phrases, averageLength: length)
+                for (row, rank) in found { scores.ranks[row] = rank }
+            } else if !unranked.isEmpty {
                 scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
             }
             scores.ranks.merge(rareTermRanks, uniquingKeysWith: max)

@@ -162,6 +162,13 @@ final class TitleLookups: @unchecked Sendable {
         return lock.withLock { _ in uncommitted.last { $0.namespace == namespace }?.namespace ?? namespace }
     }
 
+    /// Whether the open transaction has written a row whose title begins like this.
+    func hasUncommittedTitle(_ start: TitleStart) -> Bool {
+        lock.withLock { _ in
+            uncommitted.contains { $0.namespace == start.namespace && $0.text.map { start.begins($0.title) } == true }
+        }
+    }
+
     private func key(of query: SimilarTitlesQuery) -> Key {
         query.lookupNamespace(allocatedRowCount: allocatedRowCount).map { Array($0.utf8) }
     }

@@ -1,7 +1,15 @@
 import JSON
 
-/// A short remembered text, with the features by which `LaterFacts` compares it to others.
-struct Fact {
+/// The features by which `LaterFacts` compares a short remembered text to others.
+final class Fact: Sendable {
+    enum WordKind {
+        /// A word of one or two bytes.
+        case short
+        case ordinary
+        /// A word that has a capital letter within a sentence, as the name of a tool or a person does.
+        case name
+    }
+
     private static let bytesMax = 600
     /// English words with which a text may report a change. Such a text is shown with less similar facts.
     private static let changeWords: Set<String> = [
@@ -20,21 +28,24 @@ struct Fact {
     private static let phraseStarts = Set(changePhrases.map { String($0.prefix { $0 != " " }) })
 
     let row: Int64
-    let memory: Memory
+    /// The memory's `updated_at`, which a recall can change without changing the version.
+    let updatedAt: String
     private let statedAt: String
-    /// The words other than stop words, without the ending of a plural.
-    let words: Set<String>
+    /// The hashes of the words other than stop words, without the ending of a plural.
+    let words: [IntegerKey: WordKind]
     let hasChangeWord: Bool
+    /// Whether most of the text is ASCII. An English model finds all texts of another script alike.
+    let mayBeEnglish: Bool
 
     /// - Returns: nil for a long text, and for one with a title of its own, such as a note or a conversation's turn.
     init?(_ memory: Memory, row: Int64, _ segmenter: TextSegmenter) {
         guard memory.content.utf8.count <= Self.bytesMax, memory.wasStoredWithoutTitle else { return nil }
         self.row = row
-        self.memory = memory
+        updatedAt = memory.updatedAt
         statedAt = memory.statedAt
+        mayBeEnglish = 2 * memory.content.utf8.count { $0 < 0x80 } > memory.content.utf8.count
         let all = segmenter.words(of: memory.content).map { String(decoding: $0, as: UTF8.self) }
-        words = Set(
-            all.filter(Self.isContentWord).map { $0.utf8.count > 3 && $0.hasSuffix("s") ? String($0.dropLast()) : $0 })
+        words = Self.kinds(of: all.filter(Self.isContentWord), in: memory.content)
         hasChangeWord =
             all.contains(where: Self.changeWords.contains)
             || zip(all, all.dropFirst()).contains {
@@ -42,24 +53,32 @@ struct Fact {
             }
     }
 
-    func isLater(than other: Fact) -> Bool { (statedAt, row) > (other.statedAt, other.row) }
-
-    /// Whether most of the text is ASCII. An English model finds all texts of another script alike.
-    var mayBeEnglish: Bool { 2 * memory.content.utf8.count { $0 < 0x80 } > memory.content.utf8.count }
-
-    /// Whether one of `words` has a capital letter within a sentence, as the name of a tool or a person does.
-    func hasName(_ word: String) -> Bool {
-        let written = memory.content.split(separator: " ")
-        return zip(written, written.dropFirst()).contains { previous, own in
-            own.first?.isUppercase == true && previous.last?.isPunctuation == false && own.lowercased().hasPrefix(word)
+    private static func kinds(of words: [String], in text: String) -> [IntegerKey: WordKind] {
+        let written = text.split(separator: " ")
+        let names = zip(written, written.dropFirst())
+            .filter { previous, own in own.first?.isUppercase == true && previous.last?.isPunctuation == false }
+            .map { $1.lowercased() }
+        var kinds: [IntegerKey: WordKind] = [:]
+        for word in words {
+            let singular = word.utf8.count > 3 && word.hasSuffix("s") ? String(word.dropLast()) : word
+            let isName = names.contains { $0.hasPrefix(singular) }
+            kinds[IntegerKey(singular.hashValue)] = singular.utf8.count <= 2 ? .short : isName ? .name : .ordinary
         }
+        return kinds
     }
 
     private static func isContentWord(_ word: String) -> Bool { !word.isEmpty && !RecallTerms.stopWords.contains(word) }
 
+    /// The memory that it takes, including its two times and its slot in a dictionary.
+    var heapBytes: Int { 320 + 12 * words.capacity }
+
+    func isLater(than other: Fact) -> Bool { (statedAt, row) > (other.statedAt, other.row) }
+
+    func sharedWordCount(with other: Fact) -> Int { words.keys.count { other.words[$0] != nil } }
+
     /// Returns the Dice coefficient of the words, from 0 to 1.
     func overlap(with other: Fact) -> Double {
-        2 * Double(words.intersection(other.words).count) / Double(max(1, words.count + other.words.count))
+        2 * Double(sharedWordCount(with: other)) / Double(max(1, words.count + other.words.count))
     }
 }
 

@@ -36,7 +36,11 @@ struct LaterFacts {
     private var chains: SuccessorChains
     private var hitRows: [String: Int64] = [:]
     private var filters: [String: RowFilter] = [:]
-    private var facts: [Int64: Fact?] = [:]
+    private var facts: [IntegerKey: Fact?] = [:]
+    private var namespaces: [IntegerKey: String] = [:]
+    /// Selects a row's version, `updated_at` and namespace if the row passes all conditions of the query.
+    private let passing: Statement
+    private let rowParameter: Int32
     private var knownNeighbours: [Int64: [Neighbour]] = [:]
 
     init(
@@ -47,6 +51,12 @@ struct LaterFacts {
         self.view = view
         self.now = now
         chains = try SuccessorChains(reader.database, visibility: reader.visibilityScope(from: query.asAgent), now: now)
+        var parts = reader.conditions(of: query, now: now)
+        parts.require("memories.row = ?")
+        passing = try reader.database.statement(
+            "SELECT memories.version, memories.updated_at, memories.namespace FROM memories \(parts.whereClause)")
+        try passing.bind(parts.arguments)
+        rowParameter = Int32(parts.arguments.count + 1)
         for hit in hits {
             hitRows[hit.memory.id] = try reader.database.row(
                 "SELECT row FROM memories WHERE \(ApplyStatements.exactID)", [.text(hit.memory.id)]
@@ -57,31 +67,38 @@ struct LaterFacts {
     /// Returns the current facts that follow a hit, directly or through each other, newest first.
     mutating func following(_ hit: RecallHit) throws(StoreError) -> [RecallHit.LaterFact]? {
         guard let row = hitRows[hit.memory.id], let first = try fact(row) else { return nil }
-        var found = try restatements(correctedBy: first).map { (fact: $0, leads: true) }
+        var found = try restatements(correctedBy: first, hit.memory).map { (fact: $0, leads: true) }
         var open = [(fact: first, leads: true)]
         while let earlier = open.popLast() {
             for later in try followers(of: earlier.fact)
             where later.row != row && !found.contains(where: { $0.fact.row == later.row }) {
-                let leads = earlier.leads && change(in: later).replaces(change(in: earlier.fact))
+                let leads = try earlier.leads ? replaces(later, earlier.fact) : false
                 if earlier.fact.row == row || later.hasChangeWord { found.append((later, leads)) }
                 if later.hasChangeWord { open.append((later, leads)) }
             }
         }
         found.sort { $0.leads == $1.leads ? $0.fact.isLater(than: $1.fact) : $0.leads }
-        return found.prefix(Self.factsPerHitMax).map { RecallHit.LaterFact(memory: $0.fact.memory, leads: $0.leads) }
+        return try found.prefix(Self.factsPerHitMax).map { (later) throws(StoreError) in
+            RecallHit.LaterFact(memory: try reader.memory(row: later.fact.row), leads: later.leads)
+        }
     }
 
-    private func change(in fact: Fact) -> ReportedChange {
-        ReportedChange(fact.memory.content) {
+    private func replaces(_ later: Fact, _ earlier: Fact) throws(StoreError) -> Bool {
+        let reported = try change(in: later)
+        return try reported.isEmpty ? false : reported.replaces(change(in: earlier))
+    }
+
+    private func change(in fact: Fact) throws(StoreError) -> ReportedChange {
+        ReportedChange(try reader.memory(row: fact.row).content) {
             reader.database.segmenter.words(of: $0).map { String(decoding: $0, as: UTF8.self) }
         }
     }
 
     /// Returns the later, current facts that repeat a text which this one has corrected, directly or through others.
-    private mutating func restatements(correctedBy current: Fact) throws(StoreError) -> [Fact] {
+    private mutating func restatements(correctedBy current: Fact, _ memory: Memory) throws(StoreError) -> [Fact] {
         var found: [Fact] = []
-        var open = try reader.supersededIDs(of: current.memory.id)
-        var visited = [current.memory.id]
+        var open = try reader.supersededIDs(of: memory.id)
+        var visited = [memory.id]
         while visited.count <= Self.correctedMax, let id = open.popLast() {
             guard !visited.contains(id) else { continue }
             visited.append(id)
@@ -89,9 +106,9 @@ struct LaterFacts {
             guard let old = try reader.memory(id: id), reader.canSee(old) else {
                 continue
             }
-            for row in try rows(repeating: old.content, in: current.memory.namespace) {
+            for row in try rows(repeating: old.content, in: memory.namespace) {
                 guard let later = try fact(row), later.isLater(than: current),
-                    try chains.chain(after: later.memory).isEmpty
+                    try chains.chain(after: reader.memory(row: row)).isEmpty
                 else { continue }
                 found.append(later)
             }
@@ -113,12 +130,12 @@ struct LaterFacts {
         var found: [Fact] = []
         for (later, base) in try neighbours(of: earlier) where later.isLater(than: earlier) {
             let ofChange =
-                later.words.isDisjoint(with: earlier.words) ? Similarity.minOfChange : Similarity.minOfChangeWithWord
+                later.sharedWordCount(with: earlier) == 0 ? Similarity.minOfChange : Similarity.minOfChangeWithWord
             let least = later.hasChangeWord ? ofChange : Similarity.min
             // The first condition is an upper bound, which saves most searches.
-            guard base + bonus(for: later.words, of: later, in: earlier) >= least,
+            guard base + Self.bonus(for: later.words, in: earlier) >= least,
                 let best = try predecessor(of: later), best.fact.row == earlier.row, best.similarity >= least,
-                let current = try fact(chains.chain(after: later.memory).last?.row ?? later.row)
+                let current = try fact(chains.chain(after: reader.memory(row: later.row)).last?.row ?? later.row)
             else { continue }
             found.append(current)
         }
@@ -128,21 +145,22 @@ struct LaterFacts {
     /// Returns the most similar earlier fact. A change often names what it replaces, and has little else in common.
     private mutating func predecessor(of later: Fact) throws(StoreError) -> Neighbour? {
         let earlier = try neighbours(of: later).filter { later.isLater(than: $0.fact) }
-        let rare = later.words.filter { word in earlier.count { $0.fact.words.contains(word) } == 1 }
-        let ranked: [Neighbour] = earlier.map { ($0.fact, $0.similarity + bonus(for: rare, of: later, in: $0.fact)) }
+        let rare = later.words.filter { word, _ in earlier.count { $0.fact.words[word] != nil } == 1 }
+        let ranked: [Neighbour] = earlier.map { ($0.fact, $0.similarity + Self.bonus(for: rare, in: $0.fact)) }
             .sorted { $0.1 > $1.1 }
         guard ranked.count > 2, !later.hasChangeWord else { return ranked.first }
         let needed = min(Similarity.nearCopy, ranked[2].similarity + Similarity.leadOverThird)
         return ranked[0].similarity >= needed ? ranked[0] : nil
     }
 
-    private func bonus(for words: Set<String>, of later: Fact, in earlier: Fact) -> Double {
-        let shared = words.intersection(earlier.words).filter { $0.utf8.count > 2 }
-        guard Double(shared.count) * Similarity.wordBonus < Similarity.bonusMax else { return Similarity.bonusMax }
-        let names = shared.count { later.hasName($0) || earlier.hasName($0) }
-        return min(
-            Similarity.bonusMax,
-            Double(names) * Similarity.nameBonus + Double(shared.count - names) * Similarity.wordBonus)
+    private static func bonus(for words: [IntegerKey: Fact.WordKind], in earlier: Fact) -> Double {
+        var names = 0
+        var others = 0
+        for (word, kind) in words where kind != .short {
+            guard let earlierKind = earlier.words[word] else { continue }
+            if kind == .name || earlierKind == .name { names += 1 } else { others += 1 }
+        }
+        return min(Similarity.bonusMax, Double(names) * Similarity.nameBonus + Double(others) * Similarity.wordBonus)
     }
 
     /// Returns the most similar facts of the same namespace, best first. Without a usable vector, they are sought
@@ -153,14 +171,15 @@ struct LaterFacts {
         guard knownNeighbours.count < (query.isPrompt == true ? min(query.limit, searchesMax / 2) : searchesMax) else {
             return []
         }
+        guard let namespace = namespaces[IntegerKey(own.row)] else { return [] }
         var found: [Neighbour] = []
         if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {
             var local = query
-            (local.namespace, local.reach) = (own.memory.namespace, .exact)
+            (local.namespace, local.reach) = (namespace, .exact)
             let filter =
-                filters[own.memory.namespace]
+                filters[namespace]
                 ?? view.preparedForSearches(RowFilter(local, now: now, directory: view.directory))
-            filters[own.memory.namespace] = filter
+            filters[namespace] = filter
             for near in try view.nearest(vector, count: Self.neighboursMax, filter) {
                 if let other = try fact(near.row) { found.append((other, Double(near.cosine))) }
             }
@@ -169,7 +188,7 @@ struct LaterFacts {
                 if let other = try fact(row) { found.append((other, own.overlap(with: other))) }
             }
         }
-        found.removeAll { $0.fact.row == own.row || $0.fact.memory.namespace != own.memory.namespace }
+        found.removeAll { [namespaces] in $0.fact.row == own.row || namespaces[IntegerKey($0.fact.row)] != namespace }
         found.sort { ($0.similarity, $0.fact.row) > ($1.similarity, $1.fact.row) }
         knownNeighbours[own.row] = found
         return found
@@ -177,10 +196,24 @@ struct LaterFacts {
 
     /// Returns nil unless the row is a fact that passes all conditions of the query.
     private mutating func fact(_ row: Int64) throws(StoreError) -> Fact? {
-        if let known = facts[row] { return known }
-        let hit = try reader.verified([RecallCandidate(row: row, score: 0)], query, now: now).hits.first
-        let fact = hit.flatMap { Fact($0.memory, row: row, reader.database.segmenter) }
-        facts.updateValue(fact, forKey: row)
+        if let known = facts[IntegerKey(row)] { return known }
+        let fact = try read(row)
+        facts.updateValue(fact, forKey: IntegerKey(row))
+        return fact
+    }
+
+    private mutating func read(_ row: Int64) throws(StoreError) -> Fact? {
+        defer { passing.reset() }
+        try passing.bind(rowParameter, row)
+        guard try passing.step() else { return nil }
+        namespaces[IntegerKey(row)] = passing.text(2)
+        let cache = reader.index.rowTexts
+        let version = UInt64(bitPattern: passing.int64(0))
+        if let fact = cache.fact(of: row, version: version), fact.updatedAt.utf8.elementsEqual(passing.bytes(1)) {
+            return fact
+        }
+        guard let fact = Fact(try reader.memory(row: row), row: row, reader.database.segmenter) else { return nil }
+        cache.insert(fact, row: row, version: version)
         return fact
     }
 }

@@ -49,6 +49,9 @@ struct ReportedChange {
         stated.subtract(ended.flatMap(\.thing))
     }
 
+    /// Whether the text reports no change, and so replaces nothing.
+    var isEmpty: Bool { ended.isEmpty && assignments.isEmpty }
+
     func replaces(_ earlier: ReportedChange) -> Bool {
         ended.contains { !$0.thing.isEmpty && earlier.stated.isSuperset(of: $0.thing.union($0.place)) }
             || assignments.contains {

@@ -38,7 +38,7 @@ extension StoreReader {
     /// displaced by many equally good matches from other times.
     func candidates(
         createdIn periods: [ClosedRange<Int>], _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter,
-        downweighted: Set<String>
+        terms: RecallTerms? = nil, downweighted: Set<String>
     ) throws(StoreError) -> [Int64: RecallCandidate] {
         let extended = periods.map { $0.lowerBound...($0.upperBound + MemoryTimes.daysLate) }
         let late = filter.created(in: extended, utcOffsetMinutes: query.utcOffsetMinutes)
@@ -58,7 +58,7 @@ extension StoreReader {
                 rows = nearest.filter { Double($0.cosine) > Weights.cosineMin }.map(\.row) + rows
             }
             let words = try wordScores(
-                query, view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true, near: rows,
+                query, view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true, near: rows, terms: terms,
                 downweighted: downweighted)
             for row in rows + words.ranks.keys {
                 var candidate = pool[row] ?? RecallCandidate(row: row, score: 0)
@@ -89,29 +89,35 @@ extension StoreReader {
         case .unknown:
             bonus = { times, score in times.mentioned.isEmpty ? 0 : TimeWeights.share * score }
         }
-        let statement = try database.statement(
-            "SELECT title, substr(content, 1, \(MemoryTimes.bytesMax)) FROM memories WHERE row = ?1")
+        let snapshot = snapshotRowCache
         var weighed = ranked
         for (offset, candidate) in ranked.enumerated() {
             weighed[offset].parts.time = 0
             guard let created = view.day(of: candidate.row, for: query) else { continue }
-            var title = ""
-            var content = ""
-            if offset < TimeBounds.read {
-                defer { statement.reset() }
-                try statement.bind(1, candidate.row)
-                if try statement.step() {
-                    title = statement.text(0)
-                    content = statement.text(1)
-                }
-            }
-            let times = MemoryTimes(title: title, content: content, created: created)
+            let parsed = offset < TimeBounds.read ? try times(of: candidate.row, created: created, in: snapshot) : nil
+            let times = parsed ?? MemoryTimes(created: created)
             let time = bonus(times, candidate.score)
             weighed[offset].parts.isFromPeriod = bonus(times, 0) >= TimeWeights.flat
             weighed[offset].parts.time = time
             weighed[offset].score += time
         }
         return weighed.sorted(by: DefaultScoring.isBefore)
+    }
+
+    /// Returns nil if the row does not exist.
+    /// - Parameter created: The row's day in the caller's time zone, from which its relative dates count.
+    private func times(of row: Int64, created: Int, in snapshot: SnapshotRowCache?) throws(StoreError) -> MemoryTimes? {
+        guard row <= allocatedRowCount else { return nil }
+        let version = snapshot?[row]?.version
+        if let version, let known = index.rowTexts.times(of: row, version: version), known.written[0] == created {
+            return known
+        }
+        let sql = "SELECT title, substr(content, 1, \(MemoryTimes.bytesMax)) FROM memories WHERE row = ?1"
+        let times = try database.row(sql, [.integer(row)]) {
+            MemoryTimes(title: $0.text(0), content: $0.text(1), created: created)
+        }
+        if let times, let version { index.rowTexts.insert(times, row: row, version: version) }
+        return times
     }
 
     /// Dates an event by the creation days of the rows that mention it. Returns nil unless those rows are few, match

@@ -150,6 +150,12 @@ struct MemoryTimes {
     /// People tend to write about events for about a week after they happen.
     static let daysLate = 7
 
+    /// The memory that it takes, including its slot in a dictionary.
+    var heapBytes: Int { 160 + 16 * mentioned.capacity }
+
+    /// The times of a memory whose text is not read.
+    init(created: Int) { written = [created] }
+
     /// - Parameter created: days since 1970.
     init(title: String, content: String, created: Int) {
         written = [created]
