@@ -36,7 +36,7 @@ public enum FeatureLevel {
     /// Level 16 makes apply read JSON without SQLite, whose results differ between its versions. It also lets apply copy
     /// the fields that a correction inherits, and stores the vectors that come with a write as passages.
     public static let portableJSON: UInt16 = 16
-    /// Level 17 records whether a purge or an erasure has left the audit log.
+    /// Level 17 records whether a purge or an erasure has left the audit log, and makes both hold at Mneme peers.
     public static let removals: UInt16 = 17
     /// The highest level that this build supports.
     public static let max = removals

@@ -62,6 +62,61 @@ import Testing
         }
     }
 
+    /// Runs `first` on store 0 and then `second` on store 1, each while the other is stopped.
+    private static func apart(_ pair: MnemePair, _ first: String, _ second: String) async throws {
+        try await pair.settle()
+        await pair.stop(1)
+        try await shell(pair, first)
+        await pair.stop(0)
+        try await pair.start(1)
+        try await shell(pair, second)
+        try await pair.start(0)
+        try await pair.settle()
+    }
+
+    @Test func `a restore at the peer wins over the purge of an archived copy`() async throws {
+        try await MnemePair.run { pair in
+            let id = try await pair[0].remember("plan")
+            try await pair.settle()
+            try await Self.shell(pair, "a forget \(id)")
+            try await Self.apart(pair, "a archive purge", "b archive restore \(id)")
+            for index in 0..<2 { #expect(try await pair[index].texts() == [id: "text"]) }
+        }
+    }
+
+    @Test func `a text that the peer wrote after an erasure is archived there`() async throws {
+        try await MnemePair.run { pair in
+            let id = try await pair[0].remember("login", "swordfish")
+            try await Self.apart(pair, "a erase \(id) --yes", "b update \(id) --content 'in the vault'")
+            try await Self.shell(pair, "says 'in the vault' b archive list --json; lacks 'in the vault' 0")
+        }
+    }
+
+    @Test func `the purge of a row that was imported into the archive deletes nothing at the peer`() async throws {
+        try await MnemePair.run { pair in
+            let id = try await pair[0].remember("plan")
+            let other = "00000000-0000-4000-8000-000000000001"
+            try await Self.apart(
+                pair,
+                """
+                a export | sed s/\(id)/\(other)/g > live.json; a forget \(id)
+                a export | sed s/\(id)/\(other)/g > archived.json; a archive purge
+                a import archived.json; says 'purged 1' a archive purge
+                """, "sed s/plan/other/ live.json | b import - --on-conflict skip")
+            #expect(try await pair[1].texts() == [other: "text"])
+        }
+    }
+
+    @Test func `an erasure names both ids of a text that both stores had remembered`() async throws {
+        try await MnemePair.run { pair in
+            try await Self.apart(pair, "a remember swordfish", "b remember swordfish")
+            let id = try #require(try await pair[0].texts().keys.first)
+            try await Self.shell(pair, "a erase \(id) --yes 2>&1 | sed -n 's/.*Mneme store, run: //p' > command")
+            try await pair.settle()
+            try await Self.shell(pair, "$(cat command) --yes; lacks swordfish 0 1")
+        }
+    }
+
     @Test func `a v0.6.3 node keeps its archive after a purge`() async throws {
         try await Mesh.run(.init(peers: 1, quorum: 2)) { mesh in
             let id = try await mesh.client.remember("plan")

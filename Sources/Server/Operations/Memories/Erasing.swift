@@ -58,6 +58,10 @@ extension MemoryOperations {
         let part = try await minedPart(command.id, caller)
         if let part { await addToCaptureLedger(part, caller) }
         let silent = try await eraseCopies(of: command.id, caller)
+        // The erasure removes the other ids under which peers have this memory.
+        let peers = try await read("peers", caller.detached) { reader throws(StoreError) in
+            try reader.warningsOfPeers(erasing: [command.id] + reader.otherIDs(of: command.id))
+        }.value
         if hasMore { await announce(moreErasures: true, caller) }
         let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
         if !hasMore { await announce(moreErasures: false, caller) }
@@ -75,7 +79,7 @@ extension MemoryOperations {
         if hasMore { return found }
         var progress = found.value
         let (derived, warning) = try await derivedIDs(from: [command.id], caller)
-        let warnings = try await [warning].compactMap(\.self) + warningsOfPeers(erasing: [command.id], caller)
+        let warnings = [warning].compactMap(\.self) + peers
         progress.warning = warnings.isEmpty ? nil : warnings.joined(separator: "\n")
         progress.derived = try await read("parts", caller.detached) { reader throws(StoreError) -> [String] in
             guard let part else { return derived }

@@ -67,7 +67,9 @@ extension MemoryOperations {
                 + "the same person, delete each of them with ConversationStore.delete, and then erase again."
         }
         let warnings = ([found.warning] + conversations + [found.similar.warning]).compactMap(\.self)
-        let peers = try await warningsOfPeers(erasing: ["--namespace=" + namespace], caller)
+        let peers = try await read("peers", caller.detached) { [namespace] reader throws(StoreError) in
+            try reader.warningsOfPeers(erasing: ["--namespace=" + namespace])
+        }.value
         let lines = (warnings.isEmpty ? [] : [warnings.joined(separator: " ")]) + peers
         found.warning = lines.isEmpty ? nil : lines.joined(separator: "\n")
         return named.with(found)

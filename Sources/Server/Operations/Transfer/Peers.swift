@@ -47,7 +47,12 @@ extension MemoryOperations {
         try check(push.storeID.flatMap(Validation.agentID), of: "sender_store_id")
         var push = push
         if service.featureLevel() < FeatureLevel.mergeAndAuthFixes { push.storeID = nil }
-        var report = push.storeID == nil || push.isDryRun ? PushReport() : try await removeRefusedRows(&push, caller)
+        var report = PushReport()
+        if push.storeID != nil, !push.isDryRun, !push.memories.isEmpty {
+            (push, report) = try await read("refused rows", caller) { [push] reader throws(StoreError) in
+                try reader.withoutRefusedRows(push)
+            }.value
+        }
         let (commands, skipped) = push.commands(receiver: claimed ?? "", at: now.text, freshID: freshID)
         var stamp = StateStamp?.none
         report.skipped += skipped
@@ -64,45 +69,6 @@ extension MemoryOperations {
             stamp = committed.stamp
         }
         return Stamped(value: (report, claimed ?? IDGenerator.anonymous(options.random())), stamp: stamp)
-    }
-
-    /// Replaces the rows of erased and purged memories by their times, so that their texts do not enter the log.
-    /// - Returns: Their counts. A row that is newer than its removal is skipped, unless it is only there to be archived.
-    private func removeRefusedRows(_ push: inout PeerPush, _ caller: Caller) async throws(OperationError) -> PushReport
-    {
-        var report = PushReport()
-        if push.memories.isEmpty { return report }
-        let found = try await read("refused rows", caller) { [push] reader throws(StoreError) in
-            try reader.refusedRows(among: push.memories, revivals: push.revivalTimes).map { row throws(StoreError) in
-                (row: row, removed: try reader.presenceTime(of: row.id)?.nanoseconds ?? .min)
-            }
-        }.value
-        let ids = Set(found.map(\.row.id))
-        push.memories.removeAll { ids.contains($0.id) }
-        push.revivalTimes = push.revivalTimes.filter { !ids.contains($0.id) } + found.map(\.row)
-        let archived = Set(push.archives)
-        report.skipped = found.count { $0.row.nanoseconds > $0.removed && !archived.contains($0.row.id) }
-        report.noop = found.count - report.skipped
-        return report
-    }
-
-    /// Returns a line for each other store that may still have an erased text.
-    /// - Parameter arguments: Those of the `mneme erase` that erases it there.
-    func warningsOfPeers(erasing arguments: [String], _ caller: Caller) async throws(OperationError) -> [String] {
-        let (peers, senders) = try await read("peers", caller.detached) { reader throws(StoreError) in
-            (try reader.peers().map(\.address), try reader.senders())
-        }.value
-        let command = ["mneme", "erase"] + arguments
-        let named = peers.map {
-            "not erased: the peer \($0) gets only a deletion, and may still have the text. If it is a Mneme store, run: "
-                + (command + ["--endpoints", $0]).shellCommand
-        }
-        // A push does not show which peer has sent it.
-        guard senders.count > peers.count else { return named }
-        return named + [
-            "not erased: the stores that have synced with this one as \(senders.prefix(10).joined(separator: ", ")) may "
-                + "still have the text. On each that is a Mneme store, run: \(command.shellCommand)"
-        ]
     }
 
     /// Returns the memories that changed after `since`, oldest first.

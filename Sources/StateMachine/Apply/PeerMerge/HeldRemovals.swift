@@ -7,7 +7,7 @@
 package enum HeldRemoval: Int64 {
     /// Only a client of this store can bring the id back.
     case erased = 1
-    /// A forgotten memory was purged. Peers delete it, and only a later import or revert there brings it back.
+    /// A forgotten memory was purged. Peers delete it, and only a later import, restore or revert brings it back.
     case purged = 3
     /// It was purged for its age. Peers only archive it, and a write after the archiving brings it back.
     case purgedByAge = 4
@@ -20,7 +20,7 @@ extension Database {
         return try row(sql, [.text(id)]) { $0.int64(0) }.flatMap(HeldRemoval.init)
     }
 
-    /// Returns the rows of a Mneme store that a removal keeps out, each with the time at which it was written or revived.
+    /// Returns the rows of a Mneme store that a removal keeps out, each with the time of its last revival, if any.
     package func refusedRows(among rows: [Memory], revivals: [PresenceTime]) throws(StoreError) -> [PresenceTime] {
         let revived = Dictionary(revivals.map { (Array($0.id.utf8), $0.nanoseconds) }) { max($0, $1) }
         var refused: [PresenceTime] = []
@@ -30,7 +30,7 @@ extension Database {
             let latest = max(revival, Timestamp.parse(row.updatedAt) ?? .min)
             let removed = try presenceTime(of: row.id) ?? .max
             if removal == .erased || (removal == .purged ? revival : latest) <= removed {
-                refused.append(PresenceTime(id: row.id, nanoseconds: latest))
+                refused.append(PresenceTime(id: row.id, nanoseconds: revival))
             }
         }
         return refused
@@ -39,14 +39,17 @@ extension Database {
 
 extension ApplyContext {
     /// Makes a purge hold at other Mneme stores. Call it before the archived row is removed.
+    ///
+    /// Only this store's own archiving counts. A row that was imported into the archive can have any id and time.
     func holdPurge(of id: String, isByAge: Bool) throws(StoreError) {
         guard meta.has(.removalsHold), try keepsDeletedTexts(), try memory(id: id) == nil, try !hasTombstone(id),
-            let info = try database.archiveInfo(id), info.shouldResend, !info.isMerged
+            let info = try database.archiveInfo(id), info.shouldResend, !info.isMerged,
+            let archiving = try database.lastWrite(of: id), archiving.kind == .archived
         else { return }
         let previous = try database.presenceTime(of: id) ?? .min
         try addTombstone(id)
         // With the time of the archiving, a peer keeps in its archive what it has written since.
-        let archived = Timestamp.parse(info.time) ?? entry.time
+        let archived = archiving.atNanoseconds
         try setPresenceTime(PresenceTime(id: id, nanoseconds: max(archived, previous < .max ? previous + 1 : previous)))
         try insert(.deletedTexts, [.text(id), .integer((isByAge ? HeldRemoval.purgedByAge : .purged).rawValue)])
     }

@@ -26,6 +26,14 @@ extension StoreReader {
 
     package func hasLegacyPeer() throws(StoreError) -> Bool { try database.hasLegacyPeer() }
 
+    /// Returns the ids under which peers have stored this memory.
+    public func otherIDs(of id: String) throws(StoreError) -> [String] {
+        guard database.has(.changeStream) else { return [] }
+        return try database.rows("SELECT id FROM other_ids WHERE memory_id = ?1 ORDER BY id", [.text(id)]) {
+            $0.text(0)
+        }
+    }
+
     /// Returns the names of the stores that have pushed memories to this one.
     public func senders() throws(StoreError) -> [String] {
         guard database.has(.changeStream) else { return [] }
