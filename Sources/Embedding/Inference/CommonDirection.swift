@@ -3,13 +3,15 @@
 /// The e5 model gives any two texts a cosine of 0.7 or more. Recall weighs cosines against keyword scores, and
 /// duplicate detection uses a threshold, so both need a low cosine for unrelated texts. Subtracting most of the mean
 /// vector of a few unrelated texts achieves that.
-struct CommonDirection: Sendable {
-    // Stored vectors depend on both constants. Changing either requires new tags for the models that use them.
+package struct CommonDirection: Sendable {
+    // Stored vectors depend on the shares and the texts. Changing one requires new tags for the models that use them.
 
     /// The fraction of the mean to subtract. With this value, relevant texts get cosines like those of the default
     /// model and keep their order. With the whole mean, a tenth of them fall below recall's minimum cosine.
-    private static let share: Float = 0.8
-    static let texts = [
+    private static let builtInShare: Float = 0.8
+    /// The fraction for an external model, which was chosen with a Granite model.
+    package static let externalShare: Float = 0.9
+    package static let texts = [
         "The train to the coast leaves at half past six.", "How long should rice be cooked?",
         "Fixed a crash in the parser when the file is empty", "She painted the fence green last summer.",
         "Interest rates rose for the third time this year.", "Who won the match on Saturday?",
@@ -29,15 +31,23 @@ struct CommonDirection: Sendable {
     ]
 
     private let mean: [Float]
+    private let share: Float
 
-    /// - Parameter vectors: The vectors of `texts`, embedded both as queries and as documents.
-    init(of vectors: [[Float]]) {
+    /// - Parameter vectors: The unit vectors of `texts`. A built-in model embeds them both as queries and as documents.
+    package init(of vectors: [[Float]], share: Float? = nil) {
+        self.share = share ?? Self.builtInShare
         mean = vectors[0].indices.map { index in vectors.reduce(0) { $0 + $1[index] } / Float(vectors.count) }
     }
 
+    /// The mean cosine between two different texts, if each was embedded once.
+    package var meanCosine: Float {
+        let count = Float(Self.texts.count)
+        return (count * mean.reduce(0) { $0 + $1 * $1 } - 1) / (count - 1)
+    }
+
     /// - Returns: A unit vector. The subtracted part is shorter than 1, so the remainder is never zero.
-    func removed(from vector: [Float]) -> [Float] {
-        let rest = zip(vector, mean).map { $0 - CommonDirection.share * $1 }
+    package func removed(from vector: [Float]) -> [Float] {
+        let rest = zip(vector, mean).map { $0 - share * $1 }
         let length = rest.reduce(0) { $0 + $1 * $1 }.squareRoot()
         return rest.map { $0 / length }
     }

@@ -56,6 +56,8 @@ public final class EmbeddingService: Sendable {
     /// Whether the tag of the model calls it multilingual.
     let isMultilingual: Bool
     private let backend: Model
+    /// Nil unless the model is external and centred.
+    private let centring: ExternalCentring?
     private let options: Options
     private let cache: EmbeddingCache
     /// Queries have their own cache, because some models embed a query differently from a memory with the same text.
@@ -73,12 +75,18 @@ public final class EmbeddingService: Sendable {
 
     /// Starts to check the model's endpoint in the background.
     public convenience init(_ embedder: ExternalEmbedder) {
-        self.init(
-            embedder.model.vectorModel, .external(embedder, monitor: Task { await embedder.monitor() }), Options())
+        let centring = embedder.model.isCentred ? ExternalCentring(embedder) : nil
+        let monitor = Task {
+            async let preparation: Void? = centring?.prepare()
+            await embedder.monitor()
+            await preparation
+        }
+        self.init(embedder.model.vectorModel, .external(embedder, monitor: monitor), Options(), centring: centring)
     }
 
-    private init(_ model: VectorModel, _ backend: Model, _ options: Options) {
+    private init(_ model: VectorModel, _ backend: Model, _ options: Options, centring: ExternalCentring? = nil) {
         self.model = model
+        self.centring = centring
         isMultilingual = model.tag.contains("multilingual")
         self.backend = backend
         self.options = options
@@ -139,7 +147,9 @@ public final class EmbeddingService: Sendable {
                 return nil
             }
             if let known = cache[text] { return known }
-            let vector = await embedder.query(text, isQuestion: isQuestion)
+            let deadline = ContinuousClock.now + ExternalEmbedder.Options().queryTime
+            let found = await embedder.query(text, isQuestion: isQuestion)
+            let vector = await centred([found], until: deadline)?[0]
             if let vector { cache.insert(vector, of: text) }
             return vector
         }
@@ -201,13 +211,22 @@ public final class EmbeddingService: Sendable {
         case .external(let embedder, _):
             var vectors = texts.map { cache[$0] }
             let missing = texts.indices.filter { vectors[$0] == nil }
-            guard let found = await embedder.documents(missing.map { texts[$0] }, until: deadline) else { return nil }
+            guard let plain = await embedder.documents(missing.map { texts[$0] }, until: deadline),
+                let found = await centred(plain, until: deadline)
+            else { return nil }
             for (index, vector) in zip(missing, found) {
                 vectors[index] = vector
                 if let vector { cache.insert(vector, of: texts[index]) }
             }
             return vectors
         }
+    }
+
+    /// Returns an endpoint's vectors as the model's definition requires, or nil if its mean is still unknown.
+    private func centred(_ vectors: [[Float]?], until deadline: ContinuousClock.Instant?) async -> [[Float]?]? {
+        guard let centring else { return vectors }
+        guard let direction = await centring.direction(until: deadline) else { return nil }
+        return vectors.map { $0.map(direction.removed) }
     }
 
     private func embed(_ texts: [String], by embedder: any TextEmbedding) -> [[Float]] {

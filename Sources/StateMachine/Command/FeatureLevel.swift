@@ -38,6 +38,8 @@ public enum FeatureLevel {
     public static let portableJSON: UInt16 = 16
     /// Level 17 records whether a purge or an erasure has left the audit log, and makes both hold at Mneme peers.
     public static let removals: UInt16 = 17
+    /// From this level on, every node centres the vectors of an external model whose tag says so.
+    public static let centring = removals
     /// The highest level that this build supports.
     public static let max = removals
 }

@@ -3,6 +3,9 @@ public struct ExternalModel: Hashable, Sendable {
     /// The maximum size of each text field other than the tag.
     public static let fieldBytesMax = 1_024
 
+    /// Ends the name in the tag of a centred model. No other tag has a plus sign.
+    public static let centredMark = "+centred"
+
     public var tag = ""
     /// The base URL of the API.
     public var endpoint: String
@@ -21,6 +24,9 @@ public struct ExternalModel: Hashable, Sendable {
         self.endpoint = endpoint
         self.name = name
     }
+
+    /// Whether most of the mean vector of some fixed texts is subtracted from the endpoint's vectors.
+    public var isCentred: Bool { tag.contains(Self.centredMark + "@") }
 
     public var vectorModel: VectorModel { VectorModel(tag: tag, dimension: fingerprint.count) }
 }

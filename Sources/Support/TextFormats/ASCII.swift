@@ -9,6 +9,8 @@ public enum ASCII {
         left.utf8.count == right.utf8.count && left.utf8.elementsEqual(right.utf8) { lowercased($0) == lowercased($1) }
     }
     public static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- UInt8(ascii: "a") < 26 }
+    public static func isLowercase(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "a") < 26 }
+    public static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
     /// Whether the byte is printable ASCII other than a space.
     public static func isVisible(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x7f }
 

@@ -53,6 +53,38 @@ import Testing
         }
     }
 
+    @Test func `a model whose cosines are all high is warned of, and centring tells texts apart`() async throws {
+        try await StandInEndpoint.run { standIn, url in
+            try await InProcessCluster.run { endpoints in
+                let cluster = Cluster(nodes: endpoints.map { MemoryClient(endpoints: [$0], options: ClientOptions()) })
+                try await cluster.store("a boat")
+                func use(commonPart: Float, centre: Bool) async throws -> (response: JSONValue, cosines: [Double]) {
+                    standIn.change { $0 = .init(dimension: 256, commonPart: commonPart) }
+                    let choice: JSONValue = ["name": "stand-in", "endpoint": .string(url), "centre": .bool(centre)]
+                    let response = try await cluster.send("PUT", "/cluster/v1/model", choice)
+                    try await cluster.wait("the switch", at: "model") { $0["answering"] == response["model"] }
+                    var cosines: [Double] = []
+                    for (node, text) in zip(cluster.nodes.dropFirst(), ["boat", "green apples"]) {
+                        let body = JSONObject([("title", .string(text)), ("content", .string(text))])
+                        let found = try await node.document("POST", "/api/v1/check_duplicate", body: body)
+                        cosines.append(try #require(found["nearest"]?["similarity"]?.doubleValue))
+                    }
+                    return (response, cosines)
+                }
+                #expect(try await use(commonPart: 0, centre: false).response["warning"] == .null)
+                let plain = try await use(commonPart: 3, centre: false)
+                #expect(plain.response["warning"]?.stringValue?.contains("--centre") == true)
+                #expect(plain.cosines[1] > 0.85)
+                let centred = try await use(commonPart: 3, centre: true)
+                #expect(centred.response["warning"] == .null)
+                #expect(centred.response["model"]?.stringValue?.hasPrefix("stand-in+centred@") == true)
+                #expect(centred.cosines[0] > 0.6)
+                #expect(centred.cosines[1] < 0.3)
+                #expect(try await use(commonPart: 3, centre: false).response["model"] == plain.response["model"])
+            }
+        }
+    }
+
     private static func choose(_ url: String, _ cluster: Cluster, _ standIn: StandInEndpoint) async throws -> JSONValue
     {
         let refused = try #require(try await cluster.store("poison ivy"))

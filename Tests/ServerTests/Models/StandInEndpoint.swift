@@ -16,6 +16,8 @@ final class StandInEndpoint: Sendable {
         var dimension = 37
         /// Moves every component, as another model of the same dimension would.
         var rotation = 0
+        /// If set, each word has a component of its own, and every vector has this much of one more.
+        var commonPart: Float?
         var name = "stand-in"
         var textBytesMax = Int.max
         var textsMax = Int.max
@@ -47,6 +49,14 @@ final class StandInEndpoint: Sendable {
 
     static func vector(of text: String, _ behavior: Behavior = Behavior()) -> [Float] {
         var vector = [Float](repeating: 0, count: behavior.dimension)
+        if let commonPart = behavior.commonPart {
+            for word in text.split(separator: " ") {
+                vector[1 + word.utf8.reduce(0) { ($0 * 31 + Int($1)) % (behavior.dimension - 1) }] += 1
+            }
+            vector = vector.normalized ?? vector
+            vector[0] = commonPart
+            return vector
+        }
         vector[behavior.rotation] = 0.25
         for word in text.split(separator: " ") {
             if let axis = ["boat": 1, "ship": 1, "apple": 2][word] { vector[axis + behavior.rotation] += 5 }

@@ -13,6 +13,7 @@ enum ModelRoutes {
                 "name": .text, "force?": .flag.described("Proceed even if some members lack the model's files."),
                 "endpoint?": .text.described("The URL of an OpenAI-compatible API that serves the model."),
                 "query_prefix?": .text, "document_prefix?": .text,
+                "centre?": .flag.described("Subtract what all vectors share, for a model whose cosines are all high."),
                 "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
             ], responses: [200: Shapes.modelChange, 202: Shapes.modelChange], traits: [.changesSettings]),
         Route(
@@ -25,7 +26,7 @@ enum ModelRoutes {
             responses: [200: Shape.modelStatus]),
     ]
 
-    private static let endpointSettings = ["query_prefix", "document_prefix", "max_input_bytes"]
+    private static let endpointSettings = ["query_prefix", "document_prefix", "max_input_bytes", "centre"]
 
     private static func use(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["name", "force", "endpoint"] + endpointSettings, needsBody: true)
@@ -36,7 +37,8 @@ enum ModelRoutes {
             model.queryPrefix = try fields.optionalText("query_prefix") ?? ""
             model.documentPrefix = try fields.optionalText("document_prefix") ?? ""
             model.inputBytesMax = try fields.optionalUnsigned("max_input_bytes") ?? model.inputBytesMax
-            found = try await call.admin.useModel(model, call.caller)
+            let isCentred = try fields.optionalBool("centre") ?? false
+            found = try await call.admin.useModel(model, isCentred: isCentred, call.caller)
         } else if let setting = endpointSettings.first(where: { fields.present($0) != nil }) {
             throw APIFailure.badRequest("\(setting) applies only to an external model; also give its endpoint")
         } else {

@@ -198,16 +198,7 @@ extension MemoryOperations {
         let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
         try await requireLevel(level, for: feature, caller)
         // A shard that cannot read one setting gets no later ones, including revocations.
-        if let fleet = service.fleet(), authenticator.providersLevel < level {
-            let shards = await askOthers(of: fleet, within: Self.spreadMilliseconds) {
-                DescribeCall(timeoutMilliseconds: $0)
-            }
-            for name in fleet.otherShardNames where shards[name]?.featureLevel ?? 0 < level {
-                throw .unavailable(
-                    "\(feature) needs feature level \(level) on every shard, "
-                        + "but '\(name)' \(shards[name] == nil ? "does not respond" : "has a lower one")")
-            }
-        }
+        if authenticator.providersLevel < level { try await ShardLevels(self).require(level, for: feature) }
         guard provider.keySet == nil else { return }
         await authenticator.signingKeys.fetch(provider.issuer, on: .creation)?.value
         try check(

@@ -1,11 +1,14 @@
 // Choosing a model behind an embedding endpoint, and reporting on it.
 
+import Embedding
 import MnemeCrypto
 import MnemeHTTPClient
 
 extension ClusterAdmin {
     /// Clients give up on a request after ten seconds.
     private static let firstAnswerMilliseconds = 8_000
+    /// The thresholds of recall and of the duplicate check assume that unrelated texts have a lower cosine.
+    private static let unrelatedCosineMax: Float = 0.3
     private static let checkTime = Duration.seconds(2)
     private static let inputBytes = 64...32_768
     private static let refusedListedMax = 1_000
@@ -15,30 +18,64 @@ extension ClusterAdmin {
 
     /// Switches the cluster to a model behind an OpenAI-compatible endpoint, once this node has had a vector from it.
     /// If the cluster has already chosen that model, its vectors are kept, and only the way to reach it changes.
-    /// - Parameter requested: The endpoint, the name and the settings. The other fields are filled in.
+    /// - Parameters:
+    ///   - requested: The endpoint, the name and the settings. The other fields are filled in.
+    ///   - isCentred: Whether to subtract what all its vectors have in common.
     public func useModel(
-        _ requested: ExternalModel, _ caller: Caller
+        _ requested: ExternalModel, isCentred: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
         try operations.fleetView.requireRoot(caller)
         var model = try Self.validated(requested)
         try await operations.requireLevel(FeatureLevel.externalVectors, for: "an external model", caller)
+        if isCentred {
+            // An earlier release would compare its plain vectors with the centred ones.
+            try await operations.requireLevel(FeatureLevel.centring, for: "a centred model", caller)
+            try await ShardLevels(operations).require(FeatureLevel.centring, for: "a centred model")
+        }
         guard let environment = operations.options.embeddingEnvironment else {
             let reason = "embeddings are off on this node; restart it without --no-embeddings and MNEME_EMBEDDINGS=off"
             throw OperationError(.conflict(reason))
         }
         try await operations.barrier(.linearizable, caller)
+        let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds))
         try await identify(&model, environment, caller)
+        let cosine = await unrelatedCosine(of: model, environment, until: deadline)
+        if isCentred, cosine == nil {
+            let reason = "the embedding endpoint did not embed \(CommonDirection.texts.count) short texts in time"
+            throw OperationError(.conflict("\(reason), which centring needs. Nothing was changed"))
+        }
         let same = await service.status().models.external.first {
             ($0.name, $0.queryPrefix, $0.documentPrefix) == (model.name, model.queryPrefix, model.documentPrefix)
-                && ExternalEmbedder.isSameModel($0.fingerprint, model.fingerprint)
+                && $0.isCentred == isCentred && ExternalEmbedder.isSameModel($0.fingerprint, model.fingerprint)
         }
         model.fingerprint = same?.fingerprint ?? model.fingerprint
-        model.tag = same?.tag ?? Self.tag(of: model)
+        model.tag = same?.tag ?? Self.tag(of: model, isCentred: isCentred)
         let found = try await operations.submitCounting(
             .model(.choice(.external(model))), caller, needs: .admin, at: operations.now())
-        let warning = found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil
+        let warnings = [
+            found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil,
+            isCentred ? nil : cosine.flatMap(Self.warning(ofUnrelatedCosine:)),
+        ]
+        let warning = warnings.compactMap(\.self).joined(separator: ". ").nonEmpty
         return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0, warning: warning))
+    }
+
+    /// Returns the mean cosine of some unrelated texts, or nil if the endpoint does not embed them in time.
+    private func unrelatedCosine(
+        of model: ExternalModel, _ environment: [String: String], until deadline: ContinuousClock.Instant
+    ) async -> Float? {
+        let embedder = ExternalEmbedder(model, environment: environment, logger: operations.options.logger)
+        let direction = await ExternalCentring(embedder).direction(until: deadline)
+        await embedder.close()
+        return direction?.meanCosine
+    }
+
+    private static func warning(ofUnrelatedCosine cosine: Float) -> String? {
+        guard cosine > unrelatedCosineMax else { return nil }
+        return "This model gives unrelated texts a cosine of \((cosine * 100).rounded() / 100), so the prompt hook, "
+            + "min_score and the duplicate check will take them for related ones. To correct that, choose it again with "
+            + "--centre, or in a request with \"centre\": true"
     }
 
     private static func validated(_ requested: ExternalModel) throws(OperationError) -> ExternalModel {
@@ -92,13 +129,14 @@ extension ClusterAdmin {
     }
 
     /// Returns the model's name, reduced to what is safe in any output, and a hash of all that decides its vectors.
-    private static func tag(of model: ExternalModel) -> String {
+    private static func tag(of model: ExternalModel, isCentred: Bool) -> String {
         let settings = [model.name, model.queryPrefix, model.documentPrefix].joined(separator: "\0")
         let bytes = Array(settings.utf8) + VectorBytes.bytes(model.fingerprint)
         let name = model.name.suffix(100).map {
             $0.isASCII && ($0.isLetter || $0.isNumber || "._:/".contains($0)) ? $0 : "-"
         }
-        return String(name) + "@" + bytes.withUnsafeBytes { SHA256Digest.hexadecimal(of: $0) }.prefix(8)
+        let hash = bytes.withUnsafeBytes { SHA256Digest.hexadecimal(of: $0) }.prefix(8)
+        return "\(String(name))\(isCentred ? ExternalModel.centredMark : "")@\(hash)"
     }
 
     /// Sends a request to each external model's endpoint, so that `ExternalEmbedder.health` is up to date.

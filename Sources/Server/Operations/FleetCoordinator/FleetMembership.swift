@@ -25,9 +25,9 @@ struct ClusterProfile: Codable, Sendable {
     var isUpgraded: Bool { featureLevel ?? 0 >= FeatureLevel.historyFixes }
 
     /// Throws if the cluster is too old to become a shard. It could drop the only copy of rows that it no longer owns,
-    /// would not tell a former root of its replacement, and could not store an identity provider.
-    func requireUpgraded(providersLevel: UInt16) throws(OperationError) {
-        let level = max(FeatureLevel.historyFixes, providersLevel)
+    /// would not tell a former root of its replacement, and could not follow the settings of the fleet.
+    func requireUpgraded(settingsLevel: UInt16) throws(OperationError) {
+        let level = max(FeatureLevel.historyFixes, settingsLevel)
         guard featureLevel ?? 0 < level else { return }
         throw OperationError(
             .conflict(
@@ -223,7 +223,7 @@ extension FleetCoordinator {
                         + "create the fleet's first key with `mneme keys create`, and add the cluster again"))
         }
         try requireSharedKey(on: cluster)
-        try cluster.requireUpgraded(providersLevel: operations.authenticator.providersLevel)
+        try cluster.requireUpgraded(settingsLevel: await ShardLevels(operations).required())
         return cluster
     }
 

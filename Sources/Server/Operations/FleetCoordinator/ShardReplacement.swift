@@ -97,7 +97,7 @@ extension FleetCoordinator {
         try requireSharedKey(on: restored)
         let running = try await checkFormerCluster(of: name, yieldsTo: restored.identity, isForced: isForced)
         if restored.identity != former.identity {
-            try restored.requireUpgraded(providersLevel: operations.authenticator.providersLevel)
+            try restored.requireUpgraded(settingsLevel: await ShardLevels(operations).required())
         }
         if try fleetView.requireFleet().recovery.awaited.contains(name) {
             try await mergeSettings(of: name, restored, at: addresses)

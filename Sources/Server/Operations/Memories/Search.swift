@@ -170,6 +170,7 @@ extension MemoryOperations {
         var query = requested
         query.isMultilingual = embedding?.isMultilingual ?? false
         query.isModelEnglish = hasEnglishModel
+        query.isModelCentred = embedding?.external?.model.isCentred == true ? true : nil
         let isQuestion = query.isMemoryText != true
         query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context, isQuestion: isQuestion)
         if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {

@@ -43,7 +43,6 @@ struct DefaultScoring {
         var candidate = RecallCandidate(row: row, score: 0)
         if query.wantsSequence { candidate.previous = view.directory.packed(row)?.previous }
         candidate.parts.textRank = textRank
-        candidate.parts.words = blend.words(rank: textRank)
         if let vector {
             let nearest = view.nearestPassage(of: row, to: vector)
             candidate.parts.cosine = (cosine ?? nearest?.cosine).map { Double($0) }
@@ -55,6 +54,7 @@ struct DefaultScoring {
             }
             candidate.parts.meaning = blend.meaning(cosine: corrected)
         }
+        candidate.parts.words = blend.words(rank: textRank, meaning: candidate.parts.meaning)
         candidate.score = candidate.parts.meaning + candidate.parts.words
         positions[IntegerKey(row)] = candidates.count
         candidates.append(candidate)

@@ -27,7 +27,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case context, namespace, reach, limit, tier, tags, filter, since, until, asAgent, isMultilingual, wantsSequence
         case isForReranking, minScore, budgetTokens, isForTable, utcOffsetMinutes, ranking, wantsPassages
-        case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, shared
+        case wantsLaterFacts, isPrompt, isMemoryText, isModelEnglish, isModelCentred, shared
     }
 
     /// The `minScore` that separates related from unrelated memories with the default model, and without a model.
@@ -86,16 +86,29 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     var hasBonuses: Bool { ranking == .default && isMemoryText != true }
     /// Whether the model that produced `vector` is known to read only English.
     public var isModelEnglish: Bool?
+    /// Whether the model is an external one whose vectors are centred.
+    public var isModelCentred: Bool?
     /// Whether much of `context` is outside the Latin script.
     public var isInOtherScript: Bool { NonEnglishQuery.isInOtherScript(context) }
 
-    /// Whether a built-in English model reads the query, and it has no identifier: a word with a slash or two digits.
+    /// Whether the query has no identifier, and is read by a built-in English model or a centred one.
     var isEnglishProse: Bool {
-        guard isModelEnglish == true, !isInOtherScript else { return false }
-        return !context.utf8.split { $0 <= UInt8(ascii: " ") }.contains { word in
-            word.contains(UInt8(ascii: "/")) || word.count { $0 &- UInt8(ascii: "0") < 10 } >= 2
-        }
+        guard isModelEnglish == true || isModelCentred == true, !isInOtherScript else { return false }
+        return !context.utf8.split { $0 <= UInt8(ascii: " ") }.contains(where: Self.isIdentifier)
     }
+
+    /// Whether a word is like `src/app`, `E42`, `--force`, `max_age`, `app.js`, `initialsOf` or `X-Request-Id`.
+    private static func isIdentifier(_ word: Substring.UTF8View) -> Bool {
+        if word.contains(UInt8(ascii: "/")) || word.count(where: ASCII.isDigit) >= 2 { return true }
+        if word.starts(with: "--".utf8), word.dropFirst(2).first.map(ASCII.isLetter) == true { return true }
+        let start = word.drop { !ASCII.isLetter($0) && !ASCII.isDigit($0) }
+        let afterLowercase = start.drop { !ASCII.isLowercase($0) }
+        return afterLowercase.contains { ASCII.isLetter($0) && !ASCII.isLowercase($0) }
+            || zip(start, start.dropFirst()).contains {
+                "_.".utf8.contains($0) && (ASCII.isLetter($1) || ASCII.isDigit($1))
+            }
+    }
+
     /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
     public var mayUseSharedIndex = true
     /// The shards of a fleet whose latest writes the recall must see, although the shared index may lack them.

@@ -12,15 +12,17 @@ extension StoreReader {
         static let semantic = 0.5
         /// The semantic weight among rows of a given likeness. The more alike they are, as the turns of a conversation,
         /// the less their vectors tell them apart. It applies only where the vector stands for the whole query: in
-        /// English with the built-in English models, and without an identifier or a time, which a model cannot compare.
+        /// English prose, without a time, which a model cannot compare.
         ///
-        /// The likeness is about 0.13 among notes, 0.3 among functions and 0.6 in a conversation. The rule was chosen
-        /// on notes, conversations and half of CoSQA's development queries. A fixed 0.7 costs some conversations 3 to 6
-        /// points of R@1. Vectors alone, and reciprocal-rank fusion, miss a quarter or more of exact identifiers.
-        /// A bound of 0.75 gains another point on CoSQA, but loses 1 to 3 % of the identifiers within a sentence.
+        /// The likeness is about 0.13 among notes, 0.3 to 0.4 among functions and 0.6 in a conversation. A bound of 0.9
+        /// gains 8 points of R@1 on CoSQA, but loses as many on some kinds of questions that name a person.
         static func semantic(atLikeness likeness: Double) -> Double {
-            min(0.7, max(semantic, 1.125 - 1.25 * likeness))
+            let unlikeness = min(1, max(0, (0.5 - likeness) / 0.15))
+            return semantic + (0.75 - semantic) * unlikeness
         }
+        /// The lowest score of a full lexical match where the likeness raises the semantic weight. A model knows few rare
+        /// words, so the only row with such a word would otherwise lose to rows about something else.
+        static let lexicalFloor = 0.35
         /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
         /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
         static let semanticForNonEnglish = 0.75
@@ -134,8 +136,8 @@ extension StoreReader {
         var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
         if query.vector != nil, query.ranking == .vector {
             blend.semanticWeight = 1
-        } else if query.vector != nil, let centroid, constraint == nil, query.isEnglishProse {
-            blend.semanticWeight = Weights.semantic(atLikeness: centroid.likeness)
+        } else if query.vector != nil, let centroid, constraint == nil, foreign == nil, query.isEnglishProse {
+            blend.adapt(toLikeness: centroid.likeness)
         }
         var scoring = DefaultScoring(query, view, filter, blend: blend, centroid: centroid)
         for hit in nearest ?? [] { scoring.add(hit.row, textRank: words.ranks[hit.row], cosine: hit.cosine) }

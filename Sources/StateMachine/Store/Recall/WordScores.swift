@@ -89,6 +89,8 @@ struct ScoreBlend {
     private let fullRank: Double
     /// The weight of the cosine similarity. The lexical score gets the remainder.
     var semanticWeight: Double
+    /// The lowest sum of both parts for a full lexical match.
+    private var floor = 0.0
 
     init(_ words: WordScores, hasVector: Bool, isNonEnglish: Bool, basis: RankingBasis? = nil) {
         // Without a vector, even the commonest words are the only evidence.
@@ -98,10 +100,17 @@ struct ScoreBlend {
         semanticWeight = !hasVector ? 0 : isNonEnglish ? Weights.semanticForNonEnglish : Weights.semantic
     }
 
-    func words(rank: Double?) -> Double {
+    /// Gives meaning more weight if the query's nearest rows are unlike each other.
+    mutating func adapt(toLikeness likeness: Double) {
+        semanticWeight = Weights.semantic(atLikeness: likeness)
+        floor = semanticWeight > Weights.semantic ? Weights.lexicalFloor : 0
+    }
+
+    /// - Parameter meaning: The row's other part.
+    func words(rank: Double?, meaning: Double = 0) -> Double {
         let match = min(1, max(0, rank ?? 0) / fullRank)
         // Squaring penalizes partial matches, because any row about the same person contains a few of the terms.
-        return (1 - semanticWeight) * (match * match)
+        return max((1 - semanticWeight) * (match * match), floor * match - meaning)
     }
 
     func meaning(cosine: Double) -> Double { semanticWeight * min(1, max(0, cosine)) }

@@ -36,9 +36,11 @@ import Testing
     }
 
     @Test(arguments: [
-        (0.4, true, "sea", 1 - 0.7), (3, true, "sea", 0.5), (0.4, false, "sea", 0.5), (0.4, true, "море", 0.5),
-        (0.4, true, "s3", 1 - 0.7), (0.4, true, "PAY-123", 0.5), (0.4, true, "src/sea.go", 0.5),
-        (0.4, true, "when was the sea", 0.5),
+        (0.4, true, "sea", 0.25), (3, true, "sea", 0.5), (0.4, false, "sea", 0.5), (0.4, true, "море", 0.5),
+        (0.4, true, "s3", 0.25), (0.4, true, "PAY-123", 0.5), (0.4, true, "src/sea.go", 0.5),
+        (0.4, true, "when was the sea", 0.5), (0.4, true, "max_age", 0.5), (0.4, true, "sea.go", 0.5),
+        (0.4, true, "initialsOf", 0.5), (0.4, true, "X-Request-Id", 0.5), (0.4, true, "--force", 0.5),
+        (0.4, true, "Sea.", 0.25), (0.4, true, "_sea_", 0.25), (0.4, true, "SEA", 0.25), (0.4, true, "sea-level", 0.25),
     ])
     func `words weigh less among unlike rows, if the model reads the query`(
         common: Float, isModelEnglish: Bool, word: String, weight: Double
@@ -54,7 +56,27 @@ import Testing
         query.vector = Self.question
         query.isModelEnglish = isModelEnglish
         let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
-        #expect(hits.first { $0.memory.id == "m0" }?.parts.words == weight)
+        let parts = try #require(hits.first { $0.memory.id == "m0" }).parts
+        // Where meaning weighs more, a full match scores at least 0.35.
+        #expect(abs(parts.words - max(weight, weight < 0.5 ? 0.35 - parts.meaning : 0)) < 1e-9)
+    }
+
+    @Test func `the only row with a rare word outranks rows that are merely nearer`() throws {
+        let test = try DefaultRecallTests.store()
+        let rows = (0..<24).map { number in
+            var vector: [Float] = [number == 0 ? 0 : 0.4, 0, 0, 0]
+            vector[1 + number % 3] = number % 2 == 0 ? 1 : -1
+            let store = storing("m\(number)", content: number == 0 ? "quokka" : "hill", namespace: "n\(number)")
+            return DefaultRecallTests.storing(store, vector)
+        }
+        try test.apply(rows)
+        var query = RecallQuery(context: "quokka")
+        query.vector = [1, 0, 0, 0]
+        query.isModelCentred = true
+        let hits = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
+        #expect(hits.first?.memory.id == "m0")
+        #expect(abs(hits[0].score - 0.35) < 1e-9)
+        #expect(hits[1].score > 0.25)
     }
 
     @Test func `no correction is applied with too few neighbours, and filtered rows do not count`() throws {
