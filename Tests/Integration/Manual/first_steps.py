@@ -27,11 +27,9 @@ CLAIMS = {
     "make demo": "acknowledged memories are on all 3 nodes",
     "curl -s localhost:9078": '"id":',
     "curl -s 'localhost:9079": "Ada reviews the parser",
-    "mneme remember": "remembered",
     "mneme recall": "We deploy on Tuesdays",
     "mneme model fetch": "ms-marco",
     "mneme mcp install": '"args": ["mcp", "--profile", "agent"]',
-    "export PATH": "",
     "mneme cluster up": "http://127.0.0.1:9079",
 }
 

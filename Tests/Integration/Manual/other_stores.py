@@ -20,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from processes import ROOT, Cluster, Sandbox  # noqa: E402
 
 IMPORTING = (ROOT / "docs/guide/importing.md").read_text()
+UPGRADING = (ROOT / "docs/operations/upgrading.md").read_text()
 HISTORY = (ROOT / "docs/guide/history.md").read_text()
 NAMESPACES = {
     "ann": "users/ann",
@@ -89,12 +90,18 @@ class Recipes(unittest.TestCase):
         self.assertEqual(result.returncode, status, result.stdout)
         return result.stdout
 
+    # The recipes that this test has followed. A recipe can have another command for later imports.
+    followed = ()
+
     def follow(self, heading, facts=(), status=0, damage=lambda: None):
         scope = sources(facts)
-        *programs, (_, command) = blocks(IMPORTING, "A namespace for each user") + blocks(IMPORTING, heading)
-        for _, code in programs:
+        steps = blocks(IMPORTING, "A namespace for each user") + blocks(IMPORTING, heading)
+        for code in (code for language, code in steps if language == "python"):
             exec(code, scope)
         damage()
+        commands = [code for language, code in steps if language == "sh"]
+        command = commands[-1 if heading in self.followed else 0]
+        self.followed += (heading,)
         return self.shell(command, status)
 
     def memories(self):
@@ -180,7 +187,7 @@ class Source:
         facts = [fact("ann@example.com", "Likes tea")]
         self.shell(OLD_RECIPE, given=json.dumps(facts[0]))
         added = json.loads(self.sandbox.run("remember", "Likes cats", "-n", "users/ann%40example.com", "--json"))
-        listing, move, erase = re.findall(r"`(mneme .*?)`", IMPORTING.split("with `@uri`\n")[1].split("\n#")[0])
+        listing, move, erase = re.findall(r"`(mneme .*?)`", UPGRADING.split("with `@uri`\n")[1].split("\n#")[0])
         self.assertIn("users/ann%40example.com", self.shell(listing))
         self.follow(self.heading, facts)
         self.shell(move.replace("ID", added["id"]))
