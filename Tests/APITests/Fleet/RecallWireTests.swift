@@ -25,6 +25,7 @@ struct RecallWireTests {
         (query.isPrompt, query.isModelEnglish) = (true, true)
         query.wantsLaterFacts = true
         query.isMemoryText = true
+        query.isModelCentred = true
         query.reach = .subtree
         query.shared = ["ops/**"]
         query.ranking = .keyword

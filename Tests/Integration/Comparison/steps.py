@@ -161,6 +161,8 @@ def adapted(command):
 def all_steps():
     """Returns two rounds of steps. The first follows the guide's contents."""
     pages = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", (GUIDE / "README.md").read_text())
+    # It needs two machines, which Manual/several_machines.py provides.
+    pages.remove("several-machines.md")
     texts = {(page, heading): text for page in pages for heading, text in sections(page)}
     missing = {*BEFORE, *AFTER, *LAST} - set(texts)
     assert not missing, f"the guide no longer has the sections {missing}"

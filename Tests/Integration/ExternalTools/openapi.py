@@ -231,8 +231,9 @@ def node(call):
     until("the erasure", lambda: call("getErasure", erasure=str(erasure))["complete"])
     call("eraseRecords", {"prefix": ["erased"], "key": "k", "wait_ms": 0})
     assert call("listErasures")["erasures"]
-    assert call("listErasable", namespace="nobody") == {
-        "ids": [], "moved": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
+    erasable = call("listErasable", namespace="nobody")
+    assert "have synced with this one" in erasable.pop("warning")
+    assert erasable == {"ids": [], "moved": [], "derived": [], "similar_namespaces": [], "similar_spaces": []}
     assert call("exportNamespace", namespace="nobody")["memories"] == []
     assert call("listSimilarPlaces", namespace="nobody") == {"namespaces": [], "spaces": [], "scopes": []}
     held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}

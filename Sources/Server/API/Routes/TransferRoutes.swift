@@ -336,7 +336,10 @@ private enum Shapes {
         "records?": Shape.anyObjects.described("Records, in which `json` holds the text of the value."),
     ]
 
-    static let export = lists.adding(["count?": .count, "exported_at?": .time, "warning?": .text]).named("Export")
+    static let export = lists.adding([
+        "count?": .count, "exported_at?": .time, "warning?": .text,
+        "replaces_rank?": .flag.described("In importRows: a row that wins may lower the priority and the confidence."),
+    ]).named("Export")
 
     static let conflict: Shape = [
         "on_conflict?": Shape.choice(ConflictRule.allCases.map(\.name)).named("ConflictRule"),
