@@ -37,6 +37,7 @@ DIFFERENCES: dict[str, dict[str, list[str]]] = {
             r"alone, .*: mneme export .*(-n|--namespace) .*: (error )?output"],
         "`mneme import` reports the rows that its key may not import": [
             r"team, .*: mneme import (memories|export).json: ((error )?output|requests)"],
+        "say what they do not carry": [r".*: mneme import \S+\.json.*: (error )?output"],
         "The commands that an erasure prints name its store": [r".*: mneme erase --namespace .*: (error )?output"],
         "A missing key, and a server that is not Mneme, give the same message": [
             r"team, .*: mneme subtrees .*: (error )?output"],

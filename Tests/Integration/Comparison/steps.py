@@ -39,6 +39,7 @@ REPLACEMENTS = [
     (r"namespaces/shop/prod", "namespaces/shop%2Fprod"),
     (r'"scope":"shop/team"', '"scope":"team"'),
     (r'\["(users|docs)"', r'["shop", "\1"'),
+    (r"examples/csv_to_jsonl.py", str(GUIDE.parents[1] / "examples/csv_to_jsonl.py")),
     (r"records list users", "records list shop/users"),
     (r"3f2a91c0|3b77768a", '"$MEMORY"'),
     (r"undo --agent ai:planner", 'undo --namespace shop/ops --agent "$AUTHOR"'),
