@@ -148,7 +148,7 @@ lint: linters ## run the linters, and check import rules, mutant patches and the
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
-	MYPYPATH=Tests/Integration:bench/locomo:bench:scripts $(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
+	MYPYPATH=Tests/Integration:Tests/Integration/Recovery:bench/locomo:bench:scripts $(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
 		$(filter $(WITH_PACKAGES),$(call checked,python))
 	shellcheck --shell bash $(call checked,shell)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(call checked,c)

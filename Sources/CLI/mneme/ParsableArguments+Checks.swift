@@ -1,3 +1,5 @@
+// Checks of options that several commands share.
+
 import ArgumentParser
 
 extension ParsableArguments {

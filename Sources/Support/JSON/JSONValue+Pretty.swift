@@ -1,3 +1,5 @@
+// JSON for people to read.
+
 extension JSONValue {
     /// The JSON text with sorted keys, one member per line and two-space indentation.
     package var pretty: String {

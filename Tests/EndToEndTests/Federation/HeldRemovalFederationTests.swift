@@ -141,7 +141,7 @@ import Testing
             try await Self.shell(
                 pair,
                 """
-                for _ in $(seq 300); do grep -q 'without peers: its corrections and removals' 0-*.log && break; sleep 0.1; done
+                for _ in $(seq 300); do grep -q 'without peers: its corrections' 0-*.log && break; sleep 0.1; done
                 [ $(cat 0-*.log | grep -c 'without peers: its corrections and removals') = 1 ]
                 says 'not erased: the stores that have synced with this one as host:' b erase \(id) --yes
                 """)

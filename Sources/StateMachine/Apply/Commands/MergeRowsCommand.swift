@@ -66,22 +66,12 @@ extension ApplyContext {
         let existing = row.memory
         if !existing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = existing.id }
         var merged = merge(StoreCommand(memory), into: existing)
-        // Rows with the same time differ only by what recalls have added.
-        let wins =
-            Timestamp.isLater(memory.updatedAt, than: existing.updatedAt)
-            || rule == .replace && Timestamp.isLater(existing.updatedAt, than: memory.updatedAt)
-        if meta.has(.importSetsRank), entry.options.replacesRank {
-            let ranked = given.withRank(orThatOf: existing)
-            let sets = wins && rule != .skip
-            merged.priority = sets ? ranked.priority : max(ranked.priority, existing.priority)
-            merged.confidence = sets ? ranked.confidence : max(ranked.confidence, existing.confidence)
-        }
+        if meta.has(.importSetsRank), entry.options.replacesRank { merged.setRank(of: given, over: existing, rule) }
         if sameTitle == nil {
             merged.namespace = memory.namespace
             merged.title = memory.title
         }
-        let hasExpired =
-            existing.expiresAt.map { !Timestamp.isLater($0, than: at) } ?? false
+        let hasExpired = existing.expiresAt.map { !Timestamp.isLater($0, than: at) } ?? false
         if hasExpired {
             // The existing row has expired and awaits collection, so its expiry is not carried over.
             merged.expiresAt = merged.tier == .long && memory.tier != .long ? nil : memory.expiresAt
@@ -264,5 +254,18 @@ struct ImportReport {
         let title = memory.title.unicodeScalars
         let shown = String(String.UnicodeScalarView(title.prefix(titleScalarsMax)))
         return "'\(shown)\(title.count > titleScalarsMax ? "…" : "")' in \(memory.namespace) (\(memory.id))"
+    }
+}
+
+extension Memory {
+    /// Takes the priority and the confidence of an imported row if it wins, and otherwise the higher ones.
+    fileprivate mutating func setRank(of given: Memory, over existing: Memory, _ rule: ConflictRule) {
+        // Rows with the same time differ only by what recalls have added.
+        let wins =
+            rule != .skip && Timestamp.isLater(given.updatedAt, than: existing.updatedAt)
+            || rule == .replace && Timestamp.isLater(existing.updatedAt, than: given.updatedAt)
+        let ranked = given.withRank(orThatOf: existing)
+        priority = wins ? ranked.priority : max(ranked.priority, existing.priority)
+        confidence = wins ? ranked.confidence : max(ranked.confidence, existing.confidence)
     }
 }
