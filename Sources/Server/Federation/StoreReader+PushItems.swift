@@ -65,7 +65,7 @@ extension StoreReader {
     /// The item for a deletion or an archiving.
     func removalItem(_ list: PushList, _ change: Change) throws(StoreError) -> PushItem {
         let removal = try heldRemoval(of: change.id)
-        var item = PushItem.text(removal == .purgedByAge ? .archives : list, change, change.id)
+        var item = PushItem.text(removal == .archived ? .archives : list, change, change.id)
         item.isPurge = removal ?? .erased != .erased
         item.presenceTime = list == .deletions ? try presenceTime(of: change.id) : try archivingTime(of: change.id)
         return item

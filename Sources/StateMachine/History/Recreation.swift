@@ -48,7 +48,7 @@ extension ApplyContext {
             leavesArchive = try isInArchive(last)
         }
         let removal = try database.lastWrite(of: store.id)
-        try revive(memory.id, evenIfNotDeleted: leavesArchive && meta.has(.removalsHold))
+        try revive(memory.id)
         try with(\.notifiesSubscribers, true) { () throws(StoreError) in
             try insert(memory, as: leavesArchive ? .restored : .stored)
             if leavesArchive { try remove(.archive, key: [.text(memory.id)]) }

@@ -28,7 +28,7 @@ import Testing
             }
             #expect(few?.description.contains("3 members, but only 1 endpoints were given") == true)
             let whole = try await DigestComparison(real.cluster.endpoints).run(content: true)
-            #expect(whole.isEqual && whole.tablesCompared == 71, "\(whole)")
+            #expect(whole.isEqual && whole.tablesCompared == 72, "\(whole)")
 
             // Modifies one node's database file externally.
             let index = 2

@@ -207,7 +207,8 @@ def a_short_run_collects_garbage(sandbox: Sandbox) -> None:
     time.sleep(1)
     node = Node(sandbox, data=node.data)
     # Release 0.6.0 began after 10 s.
-    until("the archiving", lambda: bool(node.call("GET", "/api/v1/archive")["archived"]), 8, tolerated=(AssertionError,))
+    until("the archiving", lambda: bool(node.call("GET", "/api/v1/archive")["archived"]), 8,
+          tolerated=(AssertionError,))
 
 
 CASES: list[Callable[[Sandbox], None]] = [

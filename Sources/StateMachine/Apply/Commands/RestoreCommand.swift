@@ -49,8 +49,7 @@ extension ApplyContext {
         memory.expiresAt = isReverting ? memory.renewedExpiry(at: command.at) : nil
         memory.updatedAt = later(command.at, than: memory.updatedAt)
         memory.version = version
-        // A peer may have purged its archived copy meanwhile.
-        try revive(memory.id, evenIfNotDeleted: meta.has(.removalsHold))
+        try revive(memory.id)
         try insert(memory, as: .restored)
         if isReverting, !entry.options.explicitExpiryIDs.isEmpty { try recordExplicitExpiry(memory) }
         try remove(.archive, key: [.text(memory.id)])
