@@ -416,6 +416,9 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
     def cpu(count: int, name: str) -> list[float]:
         return [sum(result.server_seconds) / result.requests for result in results[count, name]]
 
+    def p99(count: int, name: str) -> list[float]:
+        return [float(numpy.percentile(result.recalls, 99)) for result in results[count, name]]
+
     def latency(times: list[float]) -> str:
         if len(times) < 2:
             return "-"
@@ -446,6 +449,10 @@ def report(results: dict[tuple[int, str], list[Round]], reference: str) -> None:
         if name == "Baseline" and name != reference:
             ratio = paired_ratio(rates(count, "Mneme"), rates(count, name))
             print(f"\nMneme's ratio to the baseline with {count} clients is {ratio}.")
+        if name == "Baseline":
+            print(f"\nMneme takes {paired_ratio(cpu(count, 'Mneme'), cpu(count, name))} of the baseline's CPU time.")
+        if name == "Baseline" and results[count, name][0].recalls:
+            print(f"Its recalls' p99 is {paired_ratio(p99(count, 'Mneme'), p99(count, name))} of the baseline's.")
         if name == KEYLESS:
             ratio = paired_ratio(cpu(count, name), cpu(count, "Mneme"))
             print(f"\nWithout keys, a request of {count} clients takes {ratio} of the CPU time.")
