@@ -39,12 +39,6 @@ package struct CommonDirection: Sendable {
         mean = vectors[0].indices.map { index in vectors.reduce(0) { $0 + $1[index] } / Float(vectors.count) }
     }
 
-    /// The mean cosine between two different texts, if each was embedded once.
-    package var meanCosine: Float {
-        let count = Float(Self.texts.count)
-        return (count * mean.reduce(0) { $0 + $1 * $1 } - 1) / (count - 1)
-    }
-
     /// - Returns: A unit vector. The subtracted part is shorter than 1, so the remainder is never zero.
     package func removed(from vector: [Float]) -> [Float] {
         let rest = zip(vector, mean).map { $0 - share * $1 }

@@ -77,9 +77,9 @@ public final class EmbeddingService: Sendable {
     public convenience init(_ embedder: ExternalEmbedder) {
         let centring = embedder.model.isCentred ? ExternalCentring(embedder) : nil
         let monitor = Task {
-            async let preparation: Void? = centring?.prepare()
+            async let measurement: Void? = centring?.measure()
             await embedder.monitor()
-            await preparation
+            await measurement
         }
         self.init(embedder.model.vectorModel, .external(embedder, monitor: monitor), Options(), centring: centring)
     }

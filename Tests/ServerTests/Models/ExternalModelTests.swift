@@ -85,6 +85,49 @@ import Testing
         }
     }
 
+    @Test func `centring sends its texts once, also if the endpoint refuses one`() async throws {
+        try await StandInEndpoint.run { standIn, url in
+            try await InProcessCluster.run { endpoints in
+                let cluster = Cluster(nodes: endpoints.map { MemoryClient(endpoints: [$0], options: ClientOptions()) })
+                try await cluster.store("a boat")
+                standIn.change {
+                    $0 = .init(dimension: 256, commonPart: 3)
+                    $0.fault = {
+                        $0.contains { $0.contains("password") } ? StandInEndpoint.error(400, "filtered") : nil
+                    }
+                }
+                let choice: JSONValue = ["name": "stand-in", "endpoint": .string(url), "centre": true]
+                let response = try await cluster.send("PUT", "/cluster/v1/model", choice)
+                try await cluster.wait("the switch", at: "model") { $0["answering"] == response["model"] }
+                let body = JSONObject([("title", "green apples"), ("content", "green apples")])
+                let found = try await cluster.nodes[1].document("POST", "/api/v1/check_duplicate", body: body)
+                #expect(try #require(found["nearest"]?["similarity"]?.doubleValue) < 0.3)
+                #expect(standIn.inputs.contains { $0.contains("password") })
+                // Finding the refused text in a batch of 16 sends each text at most six times.
+                #expect(standIn.inputs.count { $0.contains("rice") } <= 6 * endpoints.count)
+            }
+        }
+    }
+
+    @Test func `a model is chosen in time although the check of its cosines hangs`() async throws {
+        try await StandInEndpoint.run { standIn, url in
+            try await InProcessCluster.run { endpoints in
+                standIn.change {
+                    $0.fault = { _ in
+                        standIn.change { $0.hangs = true }
+                        return nil
+                    }
+                }
+                var options = ClientOptions()
+                options.callTimeoutMilliseconds = 6_000
+                let choice = JSONObject([("name", "stand-in"), ("endpoint", .string(url))])
+                let client = MemoryClient(endpoints: endpoints, options: options)
+                let response = try await client.document("PUT", "/cluster/v1/model", body: choice)
+                #expect(response["model"]?.stringValue?.hasPrefix("stand-in@") == true)
+            }
+        }
+    }
+
     private static func choose(_ url: String, _ cluster: Cluster, _ standIn: StandInEndpoint) async throws -> JSONValue
     {
         let refused = try #require(try await cluster.store("poison ivy"))

@@ -9,6 +9,8 @@ extension ClusterAdmin {
     private static let firstAnswerMilliseconds = 8_000
     /// The thresholds of recall and of the duplicate check assume that unrelated texts have a lower cosine.
     private static let unrelatedCosineMax: Float = 0.3
+    /// Few enough for one request to an endpoint that is slow or limits its batches.
+    private static let unrelatedTexts = CommonDirection.texts.prefix(4)
     private static let checkTime = Duration.seconds(2)
     private static let inputBytes = 64...32_768
     private static let refusedListedMax = 1_000
@@ -38,13 +40,8 @@ extension ClusterAdmin {
             throw OperationError(.conflict(reason))
         }
         try await operations.barrier(.linearizable, caller)
-        let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds))
         try await identify(&model, environment, caller)
-        let cosine = await unrelatedCosine(of: model, environment, until: deadline)
-        if isCentred, cosine == nil {
-            let reason = "the embedding endpoint did not embed \(CommonDirection.texts.count) short texts in time"
-            throw OperationError(.conflict("\(reason), which centring needs. Nothing was changed"))
-        }
+        let cosine = isCentred ? nil : await unrelatedCosine(of: model, environment, caller)
         let same = await service.status().models.external.first {
             ($0.name, $0.queryPrefix, $0.documentPrefix) == (model.name, model.queryPrefix, model.documentPrefix)
                 && $0.isCentred == isCentred && ExternalEmbedder.isSameModel($0.fingerprint, model.fingerprint)
@@ -55,20 +52,32 @@ extension ClusterAdmin {
             .model(.choice(.external(model))), caller, needs: .admin, at: operations.now())
         let warnings = [
             found.value > 0 ? await memoryWarning(dimension: model.vectorModel.dimension) : nil,
-            isCentred ? nil : cosine.flatMap(Self.warning(ofUnrelatedCosine:)),
+            cosine.flatMap(Self.warning(ofUnrelatedCosine:)),
         ]
         let warning = warnings.compactMap(\.self).joined(separator: ". ").nonEmpty
         return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0, warning: warning))
     }
 
-    /// Returns the mean cosine of some unrelated texts, or nil if the endpoint does not embed them in time.
+    /// Returns the mean cosine of some unrelated texts, or nil if the one request for them fails.
     private func unrelatedCosine(
-        of model: ExternalModel, _ environment: [String: String], until deadline: ContinuousClock.Instant
+        of model: ExternalModel, _ environment: [String: String], _ caller: Caller
     ) async -> Float? {
-        let embedder = ExternalEmbedder(model, environment: environment, logger: operations.options.logger)
-        let direction = await ExternalCentring(embedder).direction(until: deadline)
-        await embedder.close()
-        return direction?.meanCosine
+        let endpoint = EmbeddingEndpoint(url: model.endpoint, name: model.name, environment: environment)
+        await endpoint.close()
+        // The choice itself needs the rest of the caller's time.
+        let time = Duration.milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds) / 2)
+        let inputs = Self.unrelatedTexts.map { model.documentPrefix + $0 }
+        let vectors: [[Float]]
+        do { vectors = try await endpoint.embed(inputs, isCheck: true, within: time).vectors.compactMap(\.self) } catch
+        {
+            operations.options.logger.notice(
+                "the cosines of the model \(model.name.escapedLine) were not checked: \(error.text)")
+            return nil
+        }
+        let cosines = vectors.indices.flatMap { index in
+            vectors[..<index].map { zip($0, vectors[index]).map(*).reduce(0, +) }
+        }
+        return cosines.isEmpty ? nil : cosines.reduce(0, +) / Float(cosines.count)
     }
 
     private static func warning(ofUnrelatedCosine cosine: Float) -> String? {
