@@ -136,7 +136,7 @@ extension StoreReader {
         var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil, basis: basis)
         if query.vector != nil, query.ranking == .vector {
             blend.semanticWeight = 1
-        } else if query.vector != nil, let centroid, constraint == nil, foreign == nil, query.isEnglishProse {
+        } else if query.vector != nil, let centroid, constraint == nil, foreign == nil, query.isProseThatModelReads {
             blend.adapt(toLikeness: centroid.likeness)
         }
         var scoring = DefaultScoring(query, view, filter, blend: blend, centroid: centroid)

@@ -41,6 +41,7 @@ import Testing
         (0.4, true, "when was the sea", 0.5), (0.4, true, "max_age", 0.5), (0.4, true, "sea.go", 0.5),
         (0.4, true, "initialsOf", 0.5), (0.4, true, "X-Request-Id", 0.5), (0.4, true, "--force", 0.5),
         (0.4, true, "Sea.", 0.25), (0.4, true, "_sea_", 0.25), (0.4, true, "SEA", 0.25), (0.4, true, "sea-level", 0.25),
+        (0.4, true, "sea, e.g.", 0.25), (0.4, true, "sea...level", 0.25),
     ])
     func `words weigh less among unlike rows, if the model reads the query`(
         common: Float, isModelEnglish: Bool, word: String, weight: Double
