@@ -54,6 +54,7 @@ import struct RaftCore.SplitMix64
             "glpat-§§", "xoxb-§§", "pypi-§§", "AIza§§", "hf_§§", "AKIA0123456789ABCDEF", "eyJ§.§.§", "bearer §",
             "Authorization: basic §", "x://me:§@db", "x --user me:§", "hooks.slack.com/services/§", "<token>§</token>",
             "requirepass §", "api key is §", "-----BEGIN PRIVATE KEY-----§", "§§§§",
+            "qZkLw７XvBnMtRp３HgFdSjKcVb９NmQwErTyU",
         ]
         for form in Self.commands + others + tools.split(separator: ",").map({ "\($0) \(options)" }) {
             let text = form.replacing("§", with: "q7Zk2Lw9X")

@@ -218,10 +218,13 @@ public protocol MemoryService: Sendable {
     func metricsText() async -> String
 }
 
-/// Helpers. No requirement has a default, so that a service that omits one does not compile.
 extension MemoryService {
+    /// A service without an index of titles rules nothing out.
     public func mayHaveTitle(_ start: TitleStart) -> Bool { true }
+}
 
+/// Helpers. None is the default of a requirement, so that a service that omits one does not compile.
+extension MemoryService {
     /// Returns whether commands of feature level 2 can be submitted. A new cluster stays below that level until every
     /// member has been heard from once.
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }

@@ -2,8 +2,8 @@ import Foundation
 
 /// Replaces text that looks like a credential. It goes by form alone, so it misses a password in plain prose.
 public struct CredentialFilter: Sendable {
-    /// The first group of a pattern is the text before the credential, which stays. Patterns are slow, so each runs only
-    /// on a text that contains one of its cues, in any case.
+    /// The first group of a pattern is the text before the credential, which stays. Patterns are slow, so each runs on an
+    /// ASCII text only if that contains one of its cues, in any case. Other letters and digits may match ASCII ones.
     private typealias Rule = (cues: [String], pattern: String)
 
     private static let mark = "[credential]"
@@ -134,9 +134,10 @@ public struct CredentialFilter: Sendable {
     /// Replaces the credentials in `text`, and returns their number.
     public func redact(_ text: inout String) -> Int {
         var count = 0
+        let isASCII = text.utf8.allSatisfy { $0 < 0x80 }
         var folded = Self.folded(text)
         for (cues, expression) in expressions {
-            guard cues?.contains(where: { Self.contains($0, in: folded) }) ?? true else { continue }
+            if isASCII, let cues, !cues.contains(where: { Self.contains($0, in: folded) }) { continue }
             let range = NSRange(location: 0, length: text.utf16.count)
             let found = expression.numberOfMatches(in: text, range: range)
             guard found > 0 else { continue }
@@ -147,7 +148,8 @@ public struct CredentialFilter: Sendable {
         return count
     }
 
-    /// Returns the letters and digits with which each alternative of a pattern must start.
+    /// Returns the letters and digits with which each alternative of a pattern must start, and each must have
+    /// some. Alternatives within a group only add cues.
     private static func literalStarts(of pattern: String) -> [String] {
         pattern.split(separator: "|").map { alternative in
             let rest = alternative.trimmingPrefix("(?:")
@@ -156,8 +158,7 @@ public struct CredentialFilter: Sendable {
         }
     }
 
-    /// Both steps are needed for the letters that a pattern takes for ASCII ones, such as `ß` and the Kelvin sign.
-    private static func folded(_ text: String) -> [UInt8] { Array(text.lowercased().uppercased().utf8) }
+    private static func folded(_ text: String) -> [UInt8] { text.utf8.map(ASCII.lowercased) }
 
     private static func contains(_ cue: [UInt8], in text: [UInt8]) -> Bool {
         text.withUnsafeBytes { bytes in

@@ -34,6 +34,14 @@ import struct RaftCore.SplitMix64
         }
     }
 
+    @Test(arguments: [("at 4 \u{212A} now", "at 4 k now"), ("a\u{37E} b c", "a; b c"), ("a \u{1FEF}b c", "a `b c")])
+    func `a character that equals an ASCII one is a spelling of it`(stored: String, other: String) throws {
+        let test = try TestStore()
+        try test.raise(to: FeatureLevel.max)
+        try store(stored, id: "m", in: test, mayStayOpen: false)
+        #expect(try test.store.mayHaveTitle(TitleStart(of: other, in: "notes")))
+    }
+
     @Test func `another text or namespace is ruled out, and the transaction stays open`() throws {
         let test = try TestStore()
         try test.raise(to: FeatureLevel.max)

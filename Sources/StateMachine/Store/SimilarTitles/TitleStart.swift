@@ -17,10 +17,13 @@ public struct TitleStart: Sendable {
         var bytes: [UInt8] = []
         for byte in WrittenText.trimmed(text).utf8.prefix(Self.bytesMax) {
             guard ASCII.isVisible(byte) || (byte == Self.space && bytes.last != Self.space) else { break }
+            // Unicode has a second spelling of these, such as the Kelvin sign. Its lower case is `k`.
+            let startsWord = bytes.last ?? Self.space == Self.space
+            if "K;`".utf8.contains(byte) || (startsWord && byte == UInt8(ascii: "k")) { break }
             bytes.append(byte)
         }
         // An accent may follow the last letter, and another spelling may have both as one character.
-        self.bytes = Array(bytes.dropLast().reversed().drop(while: " .!?;,".utf8.contains).reversed())
+        self.bytes = Array(bytes.dropLast().reversed().drop(while: " .!?,".utf8.contains).reversed())
     }
 
     /// Whether the title begins with these bytes in any case.
