@@ -2,6 +2,7 @@ import Client
 import Foundation
 import JSON
 import LegacyPeer
+import Posix
 import TestSupport
 import Testing
 
@@ -80,6 +81,36 @@ import Testing
             try await pair.settle()
             try await Self.shell(pair, "a forget \(id)")
             try await Self.apart(pair, "a archive purge", "b archive restore \(id)")
+            for index in 0..<2 { #expect(try await pair[index].texts() == [id: "text"]) }
+        }
+    }
+
+    @Test func `a peer keeps its archived copy after a purge, although a third store is away`() async throws {
+        try await MnemePair.run { pair in
+            await pair.stop(0)
+            try await pair.start(0, peers: [pair.url(1), "http://127.0.0.1:\(try LoopbackPorts.free(1)[0])"])
+            func waitForPeer() async throws {
+                try await waitUntil("the running peer has every change") {
+                    let peers = try await pair[0].status(of: 0).document["federation"]?["peers"]?.arrayValue ?? []
+                    return peers.contains { $0["copying"] == false && $0["owed_changes"] == 0 }
+                }
+            }
+            let id = try await pair[0].remember("plan")
+            try await waitForPeer()
+            for command in ["a forget \(id)", "a archive purge"] {
+                try await Self.shell(pair, command)
+                try await waitForPeer()
+            }
+            try await Self.shell(pair, "b archive restore \(id)")
+        }
+    }
+
+    @Test func `a restore holds after a purge of what both stores had forgotten`() async throws {
+        try await MnemePair.run { pair in
+            let id = try await pair[0].remember("plan")
+            try await Self.apart(pair, "a forget \(id); a archive purge", "b forget \(id)")
+            try await Self.shell(pair, "b archive restore \(id)")
+            try await pair.settle()
             for index in 0..<2 { #expect(try await pair[index].texts() == [id: "text"]) }
         }
     }

@@ -7,7 +7,7 @@
 package enum HeldRemoval: Int64 {
     /// Only a client of this store can bring the id back.
     case erased = 1
-    /// It was purged before every peer had its archiving. Peers delete it, and only a later import or revert brings it back.
+    /// It was purged before any peer had its archiving. Peers delete it, and only a later import or revert brings it back.
     case purged = 3
     /// It was purged later, or for its age. Peers only archive it, and a write after the archiving brings it back.
     case archived = 4
@@ -51,8 +51,9 @@ extension ApplyContext {
         // With the time of the archiving, a peer keeps in its archive what it has written since.
         let archived = archiving.atNanoseconds
         try setPresenceTime(PresenceTime(id: id, nanoseconds: max(archived, previous < .max ? previous + 1 : previous)))
-        // A peer that has the archiving can send the memory only after a restore, which must win.
-        let deletes = !isByAge && peerProgress.peers.values.contains { $0.acked < archiving.number }
+        // A peer that has the archiving keeps its copy. It sends the memory only after a restore, which must win.
+        let peers = peerProgress.peers.values
+        let deletes = !isByAge && !peers.isEmpty && peers.allSatisfy { $0.acked < archiving.number }
         try insert(.deletedTexts, [.text(id), .integer((deletes ? HeldRemoval.purged : .archived).rawValue)])
     }
 

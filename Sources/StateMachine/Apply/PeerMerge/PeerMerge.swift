@@ -305,6 +305,10 @@ struct PeerMerge {
             report.deleted += 1
         } else {
             try context.mergeDeletionOfAbsent(id, &report)
+            // A copy that this store archived itself stays. With a tombstone, its restore is later than the deletion.
+            if time != nil, context.meta.has(.removalsHold), try !context.hasTombstone(id) {
+                try context.addTombstone(id)
+            }
         }
         if !wasDeleted, try context.hasTombstone(id) { try context.recordDeletedTexts(unshown, of: id) }
         if let time, !wasDeleted {
