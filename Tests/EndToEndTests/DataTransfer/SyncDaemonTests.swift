@@ -91,16 +91,19 @@ import Testing
                     String(decoding: $0.body, as: UTF8.self).contains("content of theirs")
                 })
             fixture.peer.clearReceived()
-            let applied = try await fixture.real.client.status(of: 0).appliedIndex
-            for _ in 0..<3 {
-                let result = try await sync.cycle()
+            // A new node writes a few entries of its own.
+            try await waitUntil("a round of cycles adds no entry") {
+                let applied = try await fixture.real.client.status(of: 0).appliedIndex
+                for _ in 0..<3 {
+                    let result = try await sync.cycle()
+                    #expect(result.pulled == 0 && result.pushed == 0)
+                }
+                var restarted = try fixture.start()
+                let result = try await restarted.cycle()
                 #expect(result.pulled == 0 && result.pushed == 0)
+                return try await fixture.real.client.status(of: 0).appliedIndex == applied
             }
-            var restarted = try fixture.start()
-            let result = try await restarted.cycle()
-            #expect(result.pulled == 0 && result.pushed == 0)
             #expect(fixture.peer.receivedPushes.isEmpty)
-            #expect(try await fixture.real.client.status(of: 0).appliedIndex == applied)
             #expect(fixture.peer.memory(ours.id)?.title == "ours")
         }
     }

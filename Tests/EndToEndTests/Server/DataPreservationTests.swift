@@ -3,6 +3,7 @@ import ClusterTools
 import Drills
 import Foundation
 import Posix
+import TestSupport
 import Testing
 
 /// A failed start loses no data. Each test damages or misuses a directory that holds memories, checks the error, undoes
@@ -94,7 +95,6 @@ import Testing
         let node = try await SingleNode.start(
             data: directory.path + "/data", output: directory.path + "/node.log", Self.serveArguments)
         let kept = try await node.store("kept")
-        let before = try await appliedIndex(node)
         let valid = Array(#"{"title":"t","content":"c"}"#.utf8)
         let cases: [(name: String, body: [UInt8], status: Int, says: String)] = [
             ("2 MiB and a byte", valid + [UInt8](repeating: 0x20, count: 2_097_153 - valid.count), 413, "2097152"),
@@ -115,22 +115,24 @@ import Testing
             ),
             ("a hundred thousand brackets", [UInt8](repeating: 0x5B, count: 100_000), 400, "nested deeper"),
         ]
-        for one in cases {
-            let reply = try await node.client.sendOnce(
-                ClientRequest(method: "POST", target: "/api/v1/memories", body: one.body), to: 0,
-                timeoutMilliseconds: 20_000)
-            #expect(reply.response.status == one.status, "\(one.name): \(reply.response.bodyText)")
-            #expect(reply.response.bodyText.contains(one.says), "\(one.name): \(reply.response.bodyText)")
+        // A new node writes a few entries of its own. A body that reached the log would do so in every round.
+        try await waitUntil("a round of rejected bodies adds no entry") {
+            let before = try await appliedIndex(node)
+            for one in cases {
+                let reply = try await node.client.sendOnce(
+                    ClientRequest(method: "POST", target: "/api/v1/memories", body: one.body), to: 0,
+                    timeoutMilliseconds: 20_000)
+                #expect(reply.response.status == one.status, "\(one.name): \(reply.response.bodyText)")
+                #expect(reply.response.bodyText.contains(one.says), "\(one.name): \(reply.response.bodyText)")
+            }
+            return try await appliedIndex(node) == before
         }
-        let after = try await appliedIndex(node)
-        #expect(after == before, "a rejected body never reaches the log")
         await node.verify([kept])
         await node.stop()
         try directory.remove()
     }
 
-    /// Returns the applied index of a linearizable read, which covers every earlier acknowledged write. No other writes
-    /// are in flight.
+    /// Returns the applied index of a linearizable read, which covers every earlier acknowledged write.
     private func appliedIndex(_ node: SingleNode) async throws -> String {
         let reply = try await node.client.sendOnce(
             ClientRequest(method: "GET", target: "/api/v1/memories?limit=0"), to: 0, timeoutMilliseconds: 20_000)
