@@ -181,6 +181,19 @@ struct FactTests {
         #expect(await listed() == ["50"])
     }
 
+    @Test func `an erasure names a deleted correction while a stored outcome has its text`() async throws {
+        let source = try await store("One", ",'tags':['secret']")
+        let correction = try await id(correct(source, "New"))
+        let keyed = node.with("X-Agent-Id", "ann").with("Idempotency-Key", "k")
+        await keyed.expect(200, "PUT memories/\(correction)", "{'priority':7}", by: nil)
+        try await send("DELETE memories/\(correction)")
+        try await send("PUT /api/v2/retention", "{'history_secs':0}")
+        for (id, derived) in [(source, [correction]), (correction, []), (source, [])] {
+            let erasure = try await send("POST /api/v2/memories/\(id)/erase", "{'wait_ms':0}")
+            #expect(erasure["derived"] == .strings(derived))
+        }
+    }
+
     @Test func `an erasure names the correction of a summary that was purged`() async throws {
         let sources = try await [store("One", ",'tags':['secret']"), store("Two", titled: "U")]
         let body = "{'ids':\(JSONValue.strings(sources).text),'title':'S','summary':'Both','namespace':'n'}"

@@ -42,7 +42,8 @@ public enum OutcomeCodec {
     }
 
     /// The second bytes of the encoded outcomes that can contain the title or text of a memory.
-    static let kindsWithText = [Kind.updated, .versionConflict, .titleTaken, .entity, .refused, .merged].map(\.rawValue)
+    package static let kindsWithText = [Kind.updated, .versionConflict, .titleTaken, .entity, .refused, .merged].map(
+        \.rawValue)
     static let kindsWithRecords = [Kind.recordsWritten.rawValue]
 
     /// Encodes an outcome, preceded by the version byte.

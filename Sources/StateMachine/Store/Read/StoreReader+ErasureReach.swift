@@ -22,7 +22,24 @@ extension StoreReader {
             let isArchived = try database.row(sql, [.text(other)]) { canSee(ArchivedMemory($0).memory) } ?? false
             kept[other] = try history(of: other, before: nil, limit: 1) != nil || isArchived
         }
+        for id in try idsWithTextInOutcomes() where kept[id] != nil { kept[id] = true }
         return kept
+    }
+
+    /// The stored outcome of a write can have a memory for longer than its history does.
+    private func idsWithTextInOutcomes() throws(StoreError) -> [String] {
+        let sql = "SELECT outcome FROM sessions WHERE instr(?1, substr(outcome, 2, 1))"
+        return try database.rows(sql, [.blob(OutcomeCodec.kindsWithText)]) { row throws(StoreError) -> String? in
+            let outcome: Outcome
+            do throws(CodecError) { outcome = try OutcomeCodec.decode(row.blob(0)) } catch {
+                throw StoreError(doing: "read a stored outcome", message: "\(error)")
+            }
+            switch outcome {
+            case .updated(let memory), .versionConflict(let memory):
+                return memory.content != PendingRow.removedText && canSee(memory) ? memory.id : nil
+            default: return nil
+            }
+        }.compactMap(\.self)
     }
 
     /// Returns the later parts of a mined conversation whose titles repeat that of its first part.
