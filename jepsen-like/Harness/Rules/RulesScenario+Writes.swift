@@ -64,7 +64,12 @@ extension RulesScenario {
         var note = randomMemory()
         if model.wouldChain(rewriting: model.withSameTitle(note)?.id) { return }
         // An approval shifts the expiry by the time spent waiting, which the scenario does not know.
-        if model.decision(on: .store(note), caller) != .wait, rng.chance(1, of: 3) { note.expiry = .set(nextExpiry) }
+        if model.decision(on: .store(note), caller) != .wait, rng.chance(1, of: 3) {
+            var expiring = note
+            expiring.expiry = .set(nextExpiry)
+            // The expiry itself may need approval, if it shortens the life of a memory with this title.
+            if model.decision(on: .store(expiring), caller) != .wait { note = expiring }
+        }
         try await checkReply("store", .store(note), call("POST", "memories", .object(json(note))), done: 201)
     }
 
