@@ -684,6 +684,7 @@ class Facts(OwnNode):
 
     def test_a_remembered_text_is_shown_once_and_stays_text(self):
         page = self.open(self.node.url, f"memories?id={self.node.remember(MARKUP)}")
+        expect(page.locator(".row")).to_contain_text(MARKUP, use_inner_text=True)
         self.assertEqual([page.locator(part).inner_text().count(MARKUP) for part in (".row", ".memory")], [1, 1])
         expect(page.locator("main img")).to_have_count(0)
 

@@ -85,6 +85,7 @@ def check() -> None:
 if __name__ == "__main__":
     path = f"{Path(sys.argv[1]).resolve().parent}:{os.environ['PATH']}"
     with tempfile.TemporaryDirectory() as home:
+        Path(home, "examples").symlink_to(Path("examples").resolve())
         os.environ.clear()
         os.environ.update(HOME=home, PATH=path, MNEME_EMBEDDINGS="off", MEM0_TELEMETRY="False")
         os.chdir(home)
