@@ -42,12 +42,14 @@ def fill_chroma() -> Any:
     return collection
 
 
-def follow_guide(scope: dict[str, Any]) -> None:
+def follow_guide(scope: dict[str, Any], is_update: bool = False) -> None:
     for language, code in re.findall(r"```(\w+)\n(.*?)```", GUIDE, re.DOTALL):
         if language == "python":
             exec(code, scope)
-        else:
-            subprocess.check_call(["bash", "-eo", "pipefail", "-c", code])
+            continue
+        # Only a first import of a file has no options.
+        script = re.sub(r"(?m)^mneme import \w+\.jsonl$", "", code) if is_update else code
+        subprocess.check_call(["bash", "-eo", "pipefail", "-c", script])
 
 
 def check() -> None:
@@ -62,7 +64,7 @@ def check() -> None:
     follow_guide(scope)
     memory.update(tea, "Likes coffee")
     collection.update("2", [[1.0]], documents="Changed document")
-    follow_guide(scope)
+    follow_guide(scope, is_update=True)
     rows = json.loads(subprocess.check_output(["mneme", "export"]))["memories"]
     assert len(rows) == 1 + 52 + 300 + 3 + 2, len(rows)
     stored = {(row["namespace"], row["content"]): row for row in rows}
