@@ -32,7 +32,7 @@ import uvloop  # type: ignore[import-not-found, unused-ignore]
 
 sys.path.insert(0, str(mixed.BENCH / "locomo"))
 import locomo  # noqa: E402
-from processes import MNEME, Cluster, Sandbox, request  # noqa: E402
+from processes import MNEME, Cluster, Node, Sandbox, request  # noqa: E402
 from ratios import paired_ratio  # noqa: E402
 
 MODELS = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
@@ -63,9 +63,13 @@ class Mneme:
     def __init__(self, name: str, sandbox: Sandbox, servers: int, has_models: bool) -> None:
         self.name = name
         self.has_models = has_models
-        cluster = Cluster(sandbox, [["--log-level=warning"]] * servers, MODELS if has_models else "")
-        self.nodes = cluster.nodes
-        cluster.run("remember", "--namespace=other", "The nodes are ready.", attempts=30)
+        models = MODELS if has_models else ""
+        if servers == 1:
+            self.nodes = [Node(sandbox, "--log-level=warning", models=models)]
+        else:
+            cluster = Cluster(sandbox, [["--log-level=warning"]] * servers, models)
+            cluster.run("remember", "--namespace=other", "The nodes are ready.", attempts=30)
+            self.nodes = cluster.nodes
         # A baseline without the option does the whole work, as it did for callers that need no related memories.
         self.has_option = "related" in self.request_fields()
 

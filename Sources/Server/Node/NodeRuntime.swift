@@ -25,7 +25,9 @@ struct NodeRuntime {
     let store: MemoryStore
     let models: NodeModels
     let reranking: NodeReranker
-    let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    /// Nil for a node that accepts no peers. It has no heartbeats that clients could delay, so its Raft core runs on
+    /// their loop, which saves each request two changes of thread.
+    private let raftLoops: MultiThreadedEventLoopGroup?
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let readers = ReadScheduler(threads: readThreadCount)
     let leaders = LeaderMonitor()
@@ -59,7 +61,8 @@ struct NodeRuntime {
         gossip = Self.makeGossipDriver(
             configuration, disk: directory.logDisk, loop: clientLoops.next(), logger: logger)
         for warning in directory.movedPeers.warnings { logger.warning("\(warning)") }
-        let loop = raftLoops.next()
+        raftLoops = configuration.listen == nil ? nil : MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let loop = (raftLoops ?? clientLoops).next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()
         clusterClock = ClusterClock(
@@ -342,7 +345,7 @@ struct NodeRuntime {
         try await models.release(allBut: [])
         try await reranking.service?.stop()
         try await clientLoops.shutdownGracefully()
-        try await raftLoops.shutdownGracefully()
+        try await raftLoops?.shutdownGracefully()
     }
 }
 
