@@ -14,15 +14,15 @@ extension StoreReader {
         /// the less their vectors tell them apart. It applies only where the vector stands for the whole query: in
         /// English prose, without a time, which a model cannot compare.
         ///
-        /// The likeness is about 0.13 among notes, 0.3 to 0.4 among functions and 0.6 in a conversation. A bound of 0.9
-        /// gains 8 points of R@1 on CoSQA, but loses as many on some kinds of questions that name a person.
+        /// The likeness is about 0.13 among notes, 0.3 among functions and 0.6 in a conversation. Any higher bound
+        /// gains on code, but loses on questions that name a person. docs/internals/ranking.md has the figures.
         static func semantic(atLikeness likeness: Double) -> Double {
             let unlikeness = min(1, max(0, (0.5 - likeness) / 0.15))
-            return semantic + (0.75 - semantic) * unlikeness
+            return semantic + (0.72 - semantic) * unlikeness
         }
         /// The lowest score of a full lexical match where the likeness raises the semantic weight. A model knows few rare
         /// words, so the only row with such a word would otherwise lose to rows about something else.
-        static let lexicalFloor = 0.35
+        static let lexicalFloor = 0.335
         /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
         /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
         static let semanticForNonEnglish = 0.75
