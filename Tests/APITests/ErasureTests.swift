@@ -18,6 +18,23 @@ struct ErasureTests {
             CommandEnvelope(timeNanoseconds: node.clock.nanoseconds, command: command), timeoutMilliseconds: 1_000)
     }
 
+    @Test(arguments: [false, true])
+    func `an import of an erased memory warns that a peer may delete it again`(hasPeers: Bool) async throws {
+        let node = try APIFixture(hasPeers: hasPeers)
+        let id = try await node.create(#"{"title":"key","content":"erased by mistake"}"#)
+        let file = await node.send("GET", "/api/v1/export").text
+        func importWarns() async throws -> Bool {
+            let response = await node.send("POST", "/cluster/v1/import", json: file)
+            try #require(response.status == 200, "\(response.text)")
+            return response.json["warnings"]?.text.contains("federation peer") == true
+        }
+        #expect(try await !importWarns())
+        let erased = await node.send("POST", "/api/v2/memories/\(id)/erase", json: #"{"wait_ms":0}"#)
+        try #require(erased.status < 300, "\(erased.text)")
+        #expect(try await importWarns() == hasPeers)
+        #expect(try await !importWarns())
+    }
+
     @Test func `an administrator erases what the policy protects, and follows the progress`() async throws {
         await node.grant("ada", "admin:team/**")
         let id = await node.store(in: "team", by: "ada")

@@ -217,7 +217,8 @@ struct APIFixture {
     init(
         cluster: (any ClusterService)? = nil, featureLevel: UInt16 = FeatureLevel.max,
         store: StoreOptions = StoreOptions(), removalStepBytes: Int = OperationOptions().removalStepBytes,
-        identity: UInt64 = 1, embedding: EmbeddingService? = nil, configure: (inout OperationOptions) -> Void = { _ in }
+        identity: UInt64 = 1, embedding: EmbeddingService? = nil, hasPeers: Bool = false,
+        configure: (inout OperationOptions) -> Void = { _ in }
     ) throws {
         service = try LocalService(
             featureLevel: featureLevel, vectorModel: embedding?.model, options: store, identity: identity)
@@ -225,7 +226,9 @@ struct APIFixture {
         var options = OperationOptions(
             clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, removalStepBytes: removalStepBytes)
         configure(&options)
-        operations = MemoryOperations(service: service, cluster: cluster, embedding: embedding, options: options)
+        operations = MemoryOperations(
+            service: service, cluster: cluster, embedding: embedding, options: options,
+            peers: hasPeers ? FederationInfo(quorumWrites: 1, health: PeerHealth()) : nil)
         api = MemoryAPI(operations)
     }
 

@@ -46,6 +46,11 @@ extension MemoryOperations {
         batch.reviewTitles(found)
         batch.warnOfForgottenRows(found)
         if skipsRemoved { batch.leaveOutRemovedRows(found) } else { batch.warnOfRemovedRows(found) }
+        if peers != nil, batch.removed.contains(where: { found[$0.memory.id].isDeleted }) {
+            batch.warnings.append(
+                "a federation peer that has erased one of these memories deletes it here again, unless you import it "
+                    + "there too")
+        }
         return batch
     }
 
