@@ -11,6 +11,7 @@ public enum ASCII {
     public static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- UInt8(ascii: "a") < 26 }
     public static func isLowercase(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "a") < 26 }
     public static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
+    public static func isAlphanumeric(_ byte: UInt8) -> Bool { isLetter(byte) || isDigit(byte) }
     /// Whether the byte is printable ASCII other than a space.
     public static func isVisible(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x7f }
 

@@ -19,7 +19,9 @@ public struct HookSession: Sendable {
     public init(_ id: String?, of client: AgentClient, in directory: PersonalDirectory) {
         self.client = client
         self.directory = directory
-        name = id.flatMap { $0.isEmpty ? nil : hexadecimal(SHA256Digest.of(Array("\(client) \($0)".utf8)).prefix(16)) }
+        name = id.flatMap { id in
+            id.isEmpty ? nil : hexadecimal(SHA256Digest.of(Array("\(client.rawValue) \(id)".utf8)).prefix(16))
+        }
     }
 
     private var folder: String { directory.path + "/hook-sessions" }

@@ -63,6 +63,7 @@ extension ClusterAdmin {
         of model: ExternalModel, _ environment: [String: String], _ caller: Caller
     ) async -> Float? {
         let endpoint = EmbeddingEndpoint(url: model.endpoint, name: model.name, environment: environment)
+        // A closed endpoint keeps no connection.
         await endpoint.close()
         // The choice itself needs the rest of the caller's time.
         let time = Duration.milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds) / 2)

@@ -101,18 +101,17 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     private static func isIdentifier(_ word: Substring.UTF8View) -> Bool {
         if word.contains(UInt8(ascii: "/")) || word.count(where: ASCII.isDigit) >= 2 { return true }
         if word.starts(with: "--".utf8), word.dropFirst(2).first.map(ASCII.isLetter) == true { return true }
-        let start = word.drop { !isAlphanumeric($0) }
+        let start = word.drop { !ASCII.isAlphanumeric($0) }
         let afterLowercase = start.drop { !ASCII.isLowercase($0) }
         if afterLowercase.contains(where: { ASCII.isLetter($0) && !ASCII.isLowercase($0) }) { return true }
         return start.indices.dropLast().contains { index in
-            guard isAlphanumeric(start[start.index(after: index)]) else { return false }
+            guard ASCII.isAlphanumeric(start[start.index(after: index)]) else { return false }
             if start[index] == UInt8(ascii: "_") { return true }
             // A dot must follow two letters or digits, unlike those of `e.g.` and of an ellipsis.
-            return start[index] == UInt8(ascii: ".") && start[..<index].suffix(2).count(where: isAlphanumeric) == 2
+            return start[index] == UInt8(ascii: ".")
+                && start[..<index].suffix(2).count(where: ASCII.isAlphanumeric) == 2
         }
     }
-
-    private static func isAlphanumeric(_ byte: UInt8) -> Bool { ASCII.isLetter(byte) || ASCII.isDigit(byte) }
 
     /// Whether a fleet may leave out the shards in which its shared index knows of no good match.
     public var mayUseSharedIndex = true
