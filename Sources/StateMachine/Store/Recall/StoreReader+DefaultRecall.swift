@@ -14,15 +14,20 @@ extension StoreReader {
         /// the less their vectors tell them apart. It applies only where the vector stands for the whole query: in
         /// English prose, without a time, which a model cannot compare.
         ///
-        /// The likeness is about 0.13 among notes, 0.3 among functions and 0.6 in a conversation. Any higher bound
-        /// gains on code, but loses on questions that name a person. docs/internals/ranking.md has the figures.
+        /// The likeness is about 0.13 among notes or functions on various subjects, 0.2 among notes about people, 0.3 in
+        /// a large store of code and 0.6 in a conversation. A model tells names apart badly, so more than 0.7 would lose
+        /// on the notes about people.
         static func semantic(atLikeness likeness: Double) -> Double {
-            let unlikeness = min(1, max(0, (0.5 - likeness) / 0.15))
-            return semantic + (0.72 - semantic) * unlikeness
+            func fraction(below range: ClosedRange<Double>) -> Double {
+                min(1, max(0, (range.upperBound - likeness) / (range.upperBound - range.lowerBound)))
+            }
+            return semantic + 0.2 * fraction(below: 0.34...0.5) + 0.15 * fraction(below: 0.14...unlikeRows)
         }
-        /// The lowest score of a full lexical match where the likeness raises the semantic weight. A model knows few rare
-        /// words, so the only row with such a word would otherwise lose to rows about something else.
-        static let lexicalFloor = 0.335
+        /// The likeness below which the semantic weight exceeds 0.7, and `lexicalFloor` applies.
+        static let unlikeRows = 0.16
+        /// A full lexical match scores at least as much as this cosine. A model knows few rare words, so the only row
+        /// with such a word would otherwise lose to rows about something else.
+        static let lexicalFloor = 0.42
         /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
         /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
         static let semanticForNonEnglish = 0.75

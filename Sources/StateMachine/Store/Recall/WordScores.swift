@@ -103,7 +103,7 @@ struct ScoreBlend {
     /// Gives meaning more weight if the query's nearest rows are unlike each other.
     mutating func adapt(toLikeness likeness: Double) {
         semanticWeight = Weights.semantic(atLikeness: likeness)
-        floor = semanticWeight > Weights.semantic ? Weights.lexicalFloor : 0
+        floor = likeness < Weights.unlikeRows ? meaning(cosine: Weights.lexicalFloor) : 0
     }
 
     /// - Parameter meaning: The row's other part.
