@@ -34,11 +34,14 @@ def titles(node: Node) -> set[str]:
 
 
 def snapshot(sandbox: Sandbox, nodes: list[Node]) -> None:
+    """Copies all nodes at one moment. A new cluster writes entries of its own, so later copies would have more."""
     until("health", lambda: is_healthy(sandbox, nodes))
     for node in nodes:
         node.child.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, node.child.pid, os.WSTOPPED)
+    for node in nodes:
         shutil.copytree(node.data, node.data + "-copy")
+    for node in nodes:
         node.child.send_signal(signal.SIGCONT)
 
 
