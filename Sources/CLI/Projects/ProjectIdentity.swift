@@ -6,7 +6,7 @@ import TextFormats
 public struct ProjectIdentity: Hashable, Sendable {
     /// The namespace that the project gets unless another project has it.
     public var name: String
-    /// A remote without scheme, user and port, such as `github.com/acme/shop`, or a path such as `~/work/shop`.
+    /// A remote without scheme, user and port, such as `github.com/acme/shop`, or a path such as `~/code/shop`.
     public var address: String
 
     var isRemote: Bool { !address.hasPrefix("/") && !address.hasPrefix("~") }
