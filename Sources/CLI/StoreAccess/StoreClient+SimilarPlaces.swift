@@ -1,4 +1,5 @@
 import Client
+import ClusterTools
 import JSON
 
 /// Says what an export of one namespace omits.
@@ -6,11 +7,14 @@ extension StoreClient {
     /// Names the places that may hold more data of the person whose namespace was exported.
     func warnOfPlaces(similarTo namespace: String) async {
         let target = "/api/v2/export/similar?namespace=" + QueryString.percentEncoded(namespace)
+        // The export is complete, so a shard that is down must not delay the command for the whole timeout.
+        var brief = options
+        brief.callTimeoutMilliseconds = max(1, options.callTimeoutMilliseconds / 10)
+        let store = StoreClient(endpoints: endpoints, options: brief, node: node)
         let lists: [JSONValue]
-        do { lists = try await onEachShard { try await $0.get(target) } } catch {
-            // The export itself is complete.
+        do { lists = try await store.onEachShard { try await $0.get(target) } } catch {
             let cause = (error as? ClientError)?.status == 404 ? "a node runs an earlier release" : "\(error)"
-            return MemoryOutput.warn("cannot look for data under similar names: \(cause)")
+            return Console.error(block: "warning: cannot look for data under similar names: \(cause)")
         }
         var shown = Set<[UInt8]>()
         for warning in lists.flatMap(Self.warnings) where shown.insert(Array(warning.utf8)).inserted {

@@ -4,22 +4,26 @@ import json
 import os
 import re
 import sys
+import time
 import unittest
 import uuid
 from pathlib import Path
 
 sys.path[1:1] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("", "Manual", "Comparison")]
-from processes import MNEME, Node, Sandbox, request  # noqa: E402
+from processes import MNEME, Node, Sandbox, free_port, request  # noqa: E402
 from workspace import Author, write  # noqa: E402
 
 
 class Team(unittest.TestCase):
     """One node with keys. Ada and Bob may write in `shop` and below."""
 
+    def flags(self):
+        return []
+
     def setUp(self):
         self.sandbox = Sandbox()
         self.addCleanup(self.sandbox.close)
-        self.node = Node(self.sandbox)
+        self.node = Node(self.sandbox, *self.flags())
         programs = self.sandbox.home / "bin"
         programs.mkdir()
         (programs / "mneme").symlink_to(os.path.abspath(MNEME))
@@ -251,6 +255,36 @@ class Imports(Team):
         said = self.output(self.ada, "mneme export -n shop/ann > /dev/null")
         self.assertIn("shop/Ann", said)
         self.assertNotIn("langgraph", said)
+
+
+class ImportsWithPeers(Team):
+    def flags(self):
+        return ["--quorum-writes=1", f"--quorum-peers=http://127.0.0.1:{free_port()}"]
+
+    def test_only_a_memory_that_came_back_gets_the_warning(self):
+        row = self.call("POST", "/api/v1/memories", {"namespace": "secret", "title": "Key", "content": "erased"})
+        file = self.sandbox.home / "export.json"
+        file.write_text(self.sandbox.run("export", "-n", "secret"))
+        self.call("POST", f"/api/v2/memories/{row['id']}/erase", {"wait_ms": 0})
+        self.assertNotIn("federation peer", self.output(self.ada, f"mneme import {file}", status=1))
+        allowed = self.sandbox.attempt("import", str(file))
+        self.assertIn("federation peer", allowed.stdout + allowed.stderr)
+
+
+class FleetExports(unittest.TestCase):
+    def test_an_unrelated_shard_that_is_down_does_not_use_up_the_timeout(self):
+        with Sandbox() as sandbox:
+            root, other = Node(sandbox), Node(sandbox)
+            sandbox.environment["MNEME_ENDPOINTS"] = root.endpoint
+            sandbox.run("remember", "-n", "ann", "Ann drinks tea", attempts=20)
+            sandbox.run("fleet", "add", "second", f"http://{other.endpoint}", attempts=20)
+            sandbox.run("fleet", "place", "other", "--shard=second")
+            other.kill()
+            start = time.monotonic()
+            result = sandbox.attempt("export", "-n", "ann", "--timeout=20")
+            self.assertLess(time.monotonic() - start, 18)
+            self.assertEqual((result.returncode, json.loads(result.stdout)["count"]), (0, 1))
+            self.assertIn("cannot look for data under similar names: the endpoint failed:\n", result.stderr)
 
 
 class KeyFiles(Team):

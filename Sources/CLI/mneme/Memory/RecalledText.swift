@@ -54,7 +54,7 @@ enum RecalledText {
                     "note: \(MemoryText.shortID(memory.id)) is outdated: corrected by \(MemoryText.shortID(current))")
             }
         } catch {
-            Console.error("note: cannot tell which of these memories were corrected: \(error)")
+            Console.error(block: "note: cannot tell which of these memories were corrected: \(error)")
         }
     }
 

@@ -246,7 +246,8 @@ enum TransferRoutes {
             ("errors", .strings(errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
         ])
         body["records"] = records?.counts
-        let warnings = batch.warnings + (records?.report.warnings ?? []).filter { !batch.warnings.contains($0) }
+        var warnings = batch.warnings + (records?.report.warnings ?? []).filter { !batch.warnings.contains($0) }
+        if call.operations.peers != nil, let warning = done.peerWarning { warnings.append(warning) }
         if !warnings.isEmpty { body["warnings"] = .strings(warnings) }
         if skipsRemoved || !done.broughtBack.isEmpty { body["brought_back"] = .array(done.broughtBack.map(document)) }
         body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))

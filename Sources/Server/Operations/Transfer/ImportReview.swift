@@ -33,6 +33,15 @@ extension ImportBatch {
     fileprivate static let skippedOnRequest = "skipped ("
 }
 
+extension ImportResult {
+    /// The warning for a store with federation peers, if the import brought back a deleted memory.
+    public var peerWarning: String? {
+        guard broughtBack.contains(where: { !$0.wasArchived }) else { return nil }
+        return "a federation peer that has erased one of these memories deletes it here again, unless you import it "
+            + "there too"
+    }
+}
+
 extension MemoryOperations {
     /// Notes in the batch which memories it would bring back, or leaves those out with all that refers to them.
     public func reviewed(
@@ -46,11 +55,6 @@ extension MemoryOperations {
         batch.reviewTitles(found)
         batch.warnOfForgottenRows(found)
         if skipsRemoved { batch.leaveOutRemovedRows(found) } else { batch.warnOfRemovedRows(found) }
-        if peers != nil, batch.removed.contains(where: { found[$0.memory.id].isDeleted }) {
-            batch.warnings.append(
-                "a federation peer that has erased one of these memories deletes it here again, unless you import it "
-                    + "there too")
-        }
         return batch
     }
 
