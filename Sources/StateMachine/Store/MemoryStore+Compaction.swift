@@ -46,6 +46,7 @@ extension MemoryStore {
     public func compactStep() throws(StoreError) -> CompactionStep {
         try writerLock.withLock { () throws(StoreError) in
             try withWriter("compact the store") { (writer) throws(StoreError) in
+                try retryCheckpoint(writer)
                 let isCompact = writer.compaction.compactIndex == applied().index && !writer.isNearLowMark
                 guard !isCompact, mayCompact(writer) else { return .nothing }
                 try commitAcknowledged(writer)
@@ -60,6 +61,14 @@ extension MemoryStore {
                 return try vacuum(writer) ? .vacuumed : .nothing
             }
         }
+    }
+
+    /// Repeats a checkpoint that could not empty the WAL. Without writes, nothing else would shrink the file or end the
+    /// report of that problem.
+    private func retryCheckpoint(_ writer: Writer) throws(StoreError) {
+        guard writer.problem != nil, hasAmpleDiskSpace else { return }
+        try commitAcknowledged(writer)
+        try checkpoint(writer)
     }
 
     /// Whether `compactStep` should run even on a busy store, because a mass removal has made searches slow. Call it

@@ -72,7 +72,7 @@ import Testing
         #expect(try walBytes() > 10 * Self.allowance)
         #expect(test.store.diskStatus().problem?.contains("has grown") == true)
         #expect(try copy().get().index == 0)
-        _ = try test.store.checkpoint()
+        _ = try test.store.compactStep()
         #expect(try walBytes() <= 2 * Self.allowance && test.store.diskStatus().problem == nil)
     }
 
