@@ -71,7 +71,12 @@ extension MemoryOperations {
         // A task group would wait for the model, which cannot be cancelled.
         let (results, result) = AsyncStream<Value>.makeStream()
         // The work and its timer stay on the request's event loop, because each other thread would have to be woken.
+        #if compiler(>=6.3)
         let executor = withUnsafeCurrentTask { $0?.unownedTaskExecutor?.asTaskExecutor() }
+        #else
+        // Swift 6.2 cannot name a task's executor, so only the timer stays.
+        let executor: (any TaskExecutor)? = nil
+        #endif
         let loop = MultiThreadedEventLoopGroup.currentEventLoop ?? MultiThreadedEventLoopGroup.singleton.next()
         let worker = Task(executorPreference: executor) {
             defer { result.finish() }
