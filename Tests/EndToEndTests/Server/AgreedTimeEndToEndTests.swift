@@ -39,8 +39,10 @@ import Testing
                 ])
         }
 
+        /// Uses a new connection. When the monotonic clock jumps, the node closes the open ones as idle, and may do so
+        /// while a request is being sent.
         func send(_ method: String, _ target: String, _ body: JSONValue? = nil) async throws -> JSONValue {
-            let client = try #require(node).client
+            let client = MemoryClient(endpoints: try #require(node).client.endpoints)
             let request = ClientRequest(method: method, target: target, body: body?.encoded())
             return try JSONValue.parse(await client.sendOnce(request, to: 0).response.bodyBytes)
         }
