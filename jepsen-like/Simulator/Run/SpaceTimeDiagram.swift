@@ -6,13 +6,10 @@ import Raft
 /// Only that time window is retained, so memory use does not grow with the length of the run.
 public struct SpaceTimeDiagram: Sendable {
     struct Stroke {
-        var from: NodeID
-        var to: NodeID
+        var message: RaftMessage
         var sentNanoseconds: UInt64
         /// Nil if the message was dropped.
         var arrivalNanoseconds: UInt64?
-        var kind: MessageKind
-        var label: String
     }
     struct Mark {
         var node: NodeID
@@ -27,10 +24,7 @@ public struct SpaceTimeDiagram: Sendable {
     public init(windowNanoseconds: UInt64 = 2_000_000_000) { self.windowNanoseconds = windowNanoseconds }
 
     mutating func recordMessage(_ message: RaftMessage, sent: UInt64, arrival: UInt64?) {
-        strokes.append(
-            Stroke(
-                from: message.from, to: message.to, sentNanoseconds: sent, arrivalNanoseconds: arrival,
-                kind: MessageKind(message.body), label: "\(message.term) \(message.body)"))
+        strokes.append(Stroke(message: message, sentNanoseconds: sent, arrivalNanoseconds: arrival))
         if strokes.count >= 4_096 { prune(now: sent) }
     }
 
@@ -64,11 +58,12 @@ public struct SpaceTimeDiagram: Sendable {
             let isLost = stroke.arrivalNanoseconds == nil
             let end = stroke.arrivalNanoseconds ?? stroke.sentNanoseconds
             let reach = isLost ? 0.3 : 1
-            let endX = x(stroke.from) + (x(stroke.to) - x(stroke.from)) * reach
-            svg += "<line x1='\(x(stroke.from))' y1='\(y(stroke.sentNanoseconds))' x2='\(endX)' y2='\(y(end))' "
-            svg +=
-                "class='\(isLost ? "lost" : "\(stroke.kind)")'><title>\(Self.escaped("\(stroke.from) to \(stroke.to)"))"
-            svg += " \(Self.escaped(String(stroke.label.prefix(300))))</title></line>"
+            let message = stroke.message
+            let endX = x(message.from) + (x(message.to) - x(message.from)) * reach
+            let label = "\(message.from) to \(message.to) \(message.term) \(message.body)".prefix(300)
+            svg += "<line x1='\(x(message.from))' y1='\(y(stroke.sentNanoseconds))' x2='\(endX)' y2='\(y(end))' "
+            svg += "class='\(isLost ? "lost" : "\(MessageKind(message.body))")'>"
+            svg += "<title>\(Self.escaped(String(label)))</title></line>"
         }
         for mark in copy.marks {
             svg += "<circle cx='\(x(mark.node))' cy='\(y(mark.atNanoseconds))' r='4'>"
