@@ -29,7 +29,8 @@ public final class VirtualNetwork: @unchecked Sendable {
         var start: UInt64
     }
     private var inFlight = Slots<InFlightMessage>()
-    private var generation = 0
+    /// For each receiver, how often the messages in flight to it were dropped.
+    private var generations: [Int]
     /// Called for every sent message, before the network decides whether to deliver it.
     var onSend: (RaftMessage) -> Void = { _ in }
     /// Returns the message layout that the sender's and receiver's builds share. Nil if all nodes run the same build.
@@ -50,6 +51,7 @@ public final class VirtualNetwork: @unchecked Sendable {
         let nodeCount = Int(Self.nodeIDMax) + 1
         links = [Link](repeating: Link(), count: nodeCount * nodeCount)
         receivers = Array(repeating: nil, count: nodeCount)
+        generations = Array(repeating: 0, count: nodeCount)
         time.deliver = { [unowned self] in arrive($0) }
     }
 
@@ -86,7 +88,10 @@ public final class VirtualNetwork: @unchecked Sendable {
         }
     }
     /// Drops all in-flight messages, because a node cannot tell a heartbeat that is a minute late from a fresh one.
-    public func dropInFlightMessages() { generation += 1 }
+    public func dropInFlightMessages() {
+        for index in generations.indices { generations[index] += 1 }
+    }
+    func dropInFlightMessages(to node: NodeID) { generations[Int(node.rawValue)] += 1 }
     /// Reconnects all links and restores the default fast, lossless model.
     public func healAll() {
         reconnectAll()
@@ -147,6 +152,7 @@ public final class VirtualNetwork: @unchecked Sendable {
 
     private func push(_ message: RaftMessage, start: UInt64, at delivery: UInt64) {
         onTransmit?(message, delivery)
+        let generation = generations[Int(message.to.rawValue)]
         let slot = inFlight.put(InFlightMessage(message: message, generation: generation, start: start))
         time.push(at: delivery, kind: .delivery, node: UInt16(truncatingIfNeeded: message.to.rawValue), slot: slot)
     }
@@ -169,7 +175,8 @@ public final class VirtualNetwork: @unchecked Sendable {
         let carried = inFlight.take(slot)
         let message = carried.message
         // A link that was cut after the send drops its in-flight messages, as a connection reset does.
-        guard carried.generation == generation, let receive = receivers[Int(message.to.rawValue)],
+        let receiver = Int(message.to.rawValue)
+        guard carried.generation == generations[receiver], let receive = receivers[receiver],
             !links[linkIndex(message.from, message.to)].isCut, isAccepted(message, carried.start)
         else {
             droppedCount += 1

@@ -113,6 +113,8 @@ extension Simulation {
         else { return }
         if node.isRunning { cluster.crash(id, .kill) }
         node.restore(copy)
+        // A real message ends with its connection, so the copy cannot receive a vote that was given to the original.
+        cluster.network.dropInFlightMessages(to: id)
         lastWipeNanoseconds = now
         trace?("\(timestamp) \(id) is put back from its copy of run \(copy.run.number)")
         var rng = SplitMix64(seed: seed)
