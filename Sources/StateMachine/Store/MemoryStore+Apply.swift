@@ -228,6 +228,18 @@ extension MemoryStore {
         if writer.checkpointedWALBytes != nil || writer.problem != nil { try afterCheckpoint(writer) }
     }
 
+    /// Repeats a checkpoint that could not empty the WAL. Without writes, nothing else would shrink the file or end the
+    /// report of that problem. The file is not growing, so this neither waits for a read nor aborts one.
+    func retryCheckpoint(_ writer: Writer) throws(StoreError) {
+        guard writer.problem != nil, hasAmpleDiskSpace else { return }
+        try commitAcknowledged(writer)
+        try writer.checkpoint()
+        if let bytes = writer.checkpointedWALBytes.take() {
+            try writer.restartWriteAheadFile(walBytes: bytes) { false }
+        }
+        publishDiskProblem(writer)
+    }
+
     private func afterCheckpoint(_ writer: Writer) throws(StoreError) {
         if let bytes = writer.checkpointedWALBytes.take() {
             // Wait only for short reads. Streamed responses (pinned reads) and snapshots take too long, and have their
@@ -237,6 +249,10 @@ extension MemoryStore {
             }
             pool.pins.recordCheckpoint(walBytes: bytes)
         }
+        publishDiskProblem(writer)
+    }
+
+    private func publishDiskProblem(_ writer: Writer) {
         let problem = writer.problem ?? files.pageChecksumProblem(writer.database.path)
         diskProblem.withLock { $0 = problem }
     }

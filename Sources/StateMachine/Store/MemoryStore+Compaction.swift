@@ -63,14 +63,6 @@ extension MemoryStore {
         }
     }
 
-    /// Repeats a checkpoint that could not empty the WAL. Without writes, nothing else would shrink the file or end the
-    /// report of that problem.
-    private func retryCheckpoint(_ writer: Writer) throws(StoreError) {
-        guard writer.problem != nil, hasAmpleDiskSpace else { return }
-        try commitAcknowledged(writer)
-        try checkpoint(writer)
-    }
-
     /// Whether `compactStep` should run even on a busy store, because a mass removal has made searches slow. Call it
     /// only on the apply queue.
     public var isCompactionUrgent: Bool {

@@ -14,6 +14,7 @@ import Testing
     init() throws {
         var options = StoreOptions()
         options.walCheckpointBytes = Self.allowance
+        options.pinnedWALBytesMax = 8 * Self.allowance
         test = try TestStore(options: options)
     }
 
@@ -74,6 +75,16 @@ import Testing
         #expect(try copy().get().index == 0)
         _ = try test.store.compactStep()
         #expect(try walBytes() <= 2 * Self.allowance && test.store.diskStatus().problem == nil)
+    }
+
+    @Test func `an idle store with an oversized write-ahead file aborts no streamed response`() throws {
+        let copy = try test.store.prepareSnapshot()
+        for number in 0..<100 { try write(number) }
+        let pinned = try #require(try test.read { reader throws(StoreError) in try reader.pin() })
+        _ = try test.store.compactStep()
+        #expect(test.store.diskStatus().problem?.contains("has grown") == true)
+        #expect(try pinned.read { reader throws(StoreError) in try reader.count() } == 100)
+        _ = try copy().get()
     }
 
     @Test func `a batch that failed on a full disk can be applied later with the same result`() throws {
