@@ -29,13 +29,22 @@ numbers = itertools.count(1)
 # They are also below those that `mneme` and the Swift tests choose, which may run at the same time.
 unused_ports = list(range(10_000, 15_000))
 random.shuffle(unused_ports)
+# The UDP ports of the same numbers as the ports chosen last. They tell other processes that those are taken, also while
+# a node is not listening.
+reservations: list[socket.socket] = []
+RESERVATIONS_MAX = 64
 
 
 def free_port() -> int:
+    reservations.append(socket.socket(type=socket.SOCK_DGRAM))
+    if len(reservations) > RESERVATIONS_MAX:
+        reservations.pop(0).close()
     while True:
-        port = unused_ports.pop()
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            return port
+        address = ("127.0.0.1", unused_ports.pop())
+        with contextlib.suppress(OSError):
+            socket.create_server(address).close()
+            reservations[-1].bind(address)
+            return address[1]
 
 
 def until(
