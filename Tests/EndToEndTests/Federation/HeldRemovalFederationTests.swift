@@ -164,8 +164,8 @@ import Testing
     @Test func `a store that only dials out says what it will not get, and is named by an erasure`() async throws {
         try await MnemePair.run { pair in
             await pair.stop(1)
-            try await pair.start(1, data: pair.directory + "/new", peers: [])
             await pair.stop(0)
+            try await pair.start(1, data: pair.directory + "/new", peers: [])
             try await pair.start(0)
             let id = try await pair[0].remember("login")
             try await pair[0].waitUntilPeersHaveAll()

@@ -62,6 +62,12 @@ import Testing
         func archived() async throws -> [String] { try await titles("archive", "archived") }
         func collect() async throws -> JSONValue { try await send("POST", "/api/v1/gc") }
 
+        /// Returns the archive after a collection. Its count is not checked, because the node's own may come first.
+        func archivedByCollection() async throws -> [String] {
+            #expect(try await collect()["deferred"] == nil)
+            return try await archived().sorted()
+        }
+
         func waitForAgreement() async throws {
             try await waitUntil("the clocks are compared", within: .seconds(60)) {
                 try await send("GET", "/cluster/v1/status")["clock"]?["agreed_seconds_ago"]?.integerValue != nil
@@ -89,15 +95,13 @@ import Testing
     @Test func `the first call after downtime or a suspend expires memories as a running node would`() async throws {
         try await withNode { fixture in
             try await fixture.restart(clock: Self.day)
-            #expect(try await fixture.collect()["expired_deleted"] == 1)
+            #expect(try await fixture.archivedByCollection() == ["old"])
             let first = try await fixture.store("plan")["id"]
             try await fixture.restart(clock: 2 * Self.day)
             #expect(try await fixture.store("plan")["id"] != first)
             #expect(try await fixture.archived().sorted() == ["old", "plan"])
             fixture.setClock(3 * Self.day, steady: Self.day)
-            // The node's own collection is due too, and may come first.
-            #expect(try await fixture.collect()["deferred"] == nil)
-            #expect(try await fixture.archived().sorted() == ["old", "plan", "plan"])
+            #expect(try await fixture.archivedByCollection() == ["old", "plan", "plan"])
         }
     }
 
@@ -118,7 +122,7 @@ import Testing
     @Test func `memories that expired under a clock set ahead are restored once the clock is correct`() async throws {
         try await withNode { fixture in
             try await fixture.restart(clock: 3 * Self.day)
-            #expect(try await fixture.collect()["expired_deleted"] == 1)
+            #expect(try await fixture.archivedByCollection() == ["old"])
             try await fixture.restart(clock: 0)
             let tomorrow = JSONValue.string(Date(timeIntervalSinceNow: 86_400).ISO8601Format())
             let refusal = try await fixture.store("new", expiresAt: tomorrow)["error"]?.stringValue ?? ""

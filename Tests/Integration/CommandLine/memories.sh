@@ -65,7 +65,12 @@ test_forget_archive_gc() {
     ends 1 "^not found in archive: $a$" ai-memory archive restore "$a"
     holds '.restored == false' archive restore "$a"
     ai-memory update "$a" --expires-at 2020-01-01T00:00:00Z
-    is 'expired memories deleted: 1' ai-memory gc
+    # The node's own first collection may come between the two commands.
+    if [ "$(ai-memory gc)" != 'expired memories deleted: 1' ]; then
+        ai-memory archive restore "$a"
+        ai-memory update "$a" --expires-at 2020-01-01T00:00:00Z
+        is 'expired memories deleted: 1' ai-memory gc
+    fi
     ends 1 older_than_days ai-memory archive purge --older-than-days=-1
     is '{"purged":0}' ai-memory --json archive purge --older-than-days 1
     is 'purged 1 archived memories' ai-memory archive purge

@@ -70,7 +70,13 @@ async def lifecycle(agent):
     merged = await agent.call("consolidate", ids=[a, b], title="ab", summary="both", namespace="life")
     assert (await agent.call("get", id=merged["id"]))["metadata"]["derived_from"] == [a, b]
     await agent.call("update", id=c, expires_at="2020-01-01T00:00:00Z")
-    assert await agent.call("gc", dry_run=True) == {"collected": 1, "dry_run": True}
+    due = await agent.call("gc", dry_run=True)
+    # The node's own first collection may come between the two calls.
+    if not due["collected"]:
+        await agent.call("archive_restore", id=c)
+        await agent.call("update", id=c, expires_at="2020-01-01T00:00:00Z")
+        due = await agent.call("gc", dry_run=True)
+    assert due == {"collected": 1, "dry_run": True}
     # Nothing is collected until the nodes of a new cluster have agreed on the time.
     while (await agent.call("gc", dry_run=True))["collected"]:
         await asyncio.sleep(0 if (await agent.call("gc"))["collected"] else 0.1)
