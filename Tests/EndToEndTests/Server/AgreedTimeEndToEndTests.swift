@@ -62,7 +62,7 @@ import Testing
         func archived() async throws -> [String] { try await titles("archive", "archived") }
         func collect() async throws -> JSONValue { try await send("POST", "/api/v1/gc") }
 
-        /// Returns the archive after a collection. Its count is not checked, because the node's own may come first.
+        /// Runs GC and returns the archived titles. It ignores GC's count, because the node's own GC may run first.
         func archivedByCollection() async throws -> [String] {
             #expect(try await collect()["deferred"] == nil)
             return try await archived().sorted()

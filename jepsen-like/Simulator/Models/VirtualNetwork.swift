@@ -174,8 +174,8 @@ public final class VirtualNetwork: @unchecked Sendable {
     private func arrive(_ slot: UInt32) {
         let carried = inFlight.take(slot)
         let message = carried.message
-        // A link that was cut after the send drops its in-flight messages, as a connection reset does.
         let receiver = Int(message.to.rawValue)
+        // A link that was cut after the send drops its in-flight messages, as a connection reset does.
         guard carried.generation == generations[receiver], let receive = receivers[receiver],
             !links[linkIndex(message.from, message.to)].isCut, isAccepted(message, carried.start)
         else {
