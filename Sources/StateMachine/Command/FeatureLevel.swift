@@ -40,6 +40,8 @@ public enum FeatureLevel {
     public static let removals: UInt16 = 17
     /// From this level on, every node centres the vectors of an external model whose tag says so.
     public static let centring = removals
+    /// The lowest level at which a node serves, which is that of the last release. Only Raft and apply work below it.
+    public static let min = removals
     /// The highest level that this build supports.
     public static let max = removals
 }
