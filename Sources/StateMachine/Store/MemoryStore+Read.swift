@@ -112,3 +112,8 @@ extension MemoryStore {
         }
     }
 }
+
+extension Meta {
+    /// Whether the store has the tables and the full-text index that reads assume.
+    var isReadable: Bool { featureLevel >= FeatureLevel.min && hasWordIndex }
+}

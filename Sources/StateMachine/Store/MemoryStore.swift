@@ -15,6 +15,7 @@ public final class MemoryStore: @unchecked Sendable {
     private let appliedState: Mutex<AppliedState>
     private let level: Mutex<UInt16>
     private let migrating: Mutex<Bool>
+    private let readable: Atomic<Bool>
     private let peers: ObservedValue<PeerProgress>
     private let time: ObservedValue<AgreedTime>
     /// The last index that is both published and committed to SQLite.
@@ -67,6 +68,7 @@ public final class MemoryStore: @unchecked Sendable {
         self.appliedState = Mutex(writer.context.meta.applied)
         self.level = Mutex(writer.context.meta.featureLevel)
         self.migrating = Mutex(writer.context.isMigrating)
+        self.readable = Atomic(writer.isReadable)
         self.peers = ObservedValue(writer.context.peerProgress)
         self.time = ObservedValue(writer.context.agreedTime)
         self.leaseChange = Atomic(writer.context.lastLeaseChange)
@@ -172,6 +174,10 @@ public final class MemoryStore: @unchecked Sendable {
     /// Whether stored rows are still being migrated to the current feature level (`MigrateRowsCommand`). Thread-safe.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
 
+    /// Whether the committed state has `FeatureLevel.min` and its rows are migrated. Once it is true, it stays true, and
+    /// every later read sees such a state. It changes before `observeCommits` reports the entry. Thread-safe.
+    public func isReadable() -> Bool { readable.load(ordering: .acquiring) }
+
     /// The progress of replication to federation peers, as of the applied index. Thread-safe.
     public func peerProgress() -> PeerProgress { peers.value }
 
@@ -244,6 +250,8 @@ public final class MemoryStore: @unchecked Sendable {
     func publish(_ writer: Writer) {
         let context = writer.context
         let applied = context.meta.applied
+        // An entry that raises the level or migrates rows never stays in an open transaction.
+        readable.store(writer.isReadable, ordering: .releasing)
         writerLock.recordAcknowledged(applied.index)
         let featureLevel = context.meta.featureLevel
         let digests = context.takeDigests()

@@ -86,6 +86,9 @@ final class Writer {
         return try Writer(generation: generation, options: options)
     }
 
+    /// Whether the applied state is one that reads support, and no row migration is in progress.
+    var isReadable: Bool { context.meta.isReadable && !context.isMigrating }
+
     /// Whether a transaction is open. SQLite rolls back automatically after some errors (disk full, I/O).
     var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }
 
