@@ -258,7 +258,8 @@ agents: harness ## start ten agents on one empty directory, and kill them and th
 membership: build ## replace every member of a five-node cluster under load
 	@$(RELEASE) drill membership $(ARGUMENTS)
 
-upgrade: build ## upgrade a cluster from an earlier build under load
+upgrade: build ## upgrade a cluster from the last release under load; ARGUMENTS=--fleet upgrades two shards
+	@scripts/packages debian python3
 	@jepsen-like/mixed-versions.sh $(ARGUMENTS)
 
 freshness: build ## check that recall through one node sees each write through another at once

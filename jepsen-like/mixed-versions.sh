@@ -3,17 +3,17 @@
 # build one by one under load, and every acknowledged write and every read is checked.
 #
 # usage: jepsen-like/mixed-versions.sh [COMMIT] [options of `mneme drill upgrade`]
-#        jepsen-like/mixed-versions.sh 9b9748a9 --fleet
+#        jepsen-like/mixed-versions.sh [COMMIT] --fleet
 #
-# COMMIT is ddd25f7, the first release, when none is given. It needs the repository's history.
+# COMMIT is the last release when none is given. It needs the repository's history.
 set -euo pipefail
 
-commit=ddd25f7
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+commit=$(cd "$root/scripts" && python3 -Bc 'import steps; print(steps.PREVIOUS_RELEASE)')
 if [[ $# -gt 0 && $1 != -* ]]; then
     commit=$1
     shift
 fi
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 mneme=${MNEME:-$root/.build/release/mneme}
 if ! [[ -x $mneme ]]; then
     echo "mixed-versions.sh: $mneme is not there; run 'make build' first, or set MNEME to an executable" >&2

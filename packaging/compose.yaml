@@ -5,7 +5,7 @@
 name: mneme
 
 x-node: &node
-  image: ${MNEME_IMAGE:-mneme:0.7.0}
+  image: ${MNEME_IMAGE:-mneme:0.8.0}
   # The image comes from `docker load`. A registry image with this name would belong to a third party.
   pull_policy: ${MNEME_PULL_POLICY:-never}
   # Each service appends its node id through `command`.

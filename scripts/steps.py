@@ -67,10 +67,11 @@ OLDEST_SWIFT = Requirement(
     f'{CHROOT.probe} && [ "$(uname -m)" = x86_64 ] && ! {PLATFORMS}/arm64 --withdrawn')
 HARNESS = ".build/release/mneme-jepsen"
 MODEL = ".build/test-models/mneme/model"
-# The releases with client packages, oldest first.
-RELEASE_COMMITS = {
-    "0.2.0": "9b9748a9", "0.3.0": "6da3845d", "0.4.0": "33e81ee9", "0.5.0": "9f028a59", "0.6.0": "5e007784"}
-PREVIOUS_RELEASE = list(RELEASE_COMMITS.values())[-1]
+# The last release, whose programs must keep working and whose nodes can share a cluster with this tree's.
+RELEASE_COMMITS = {"0.7.0": "6a23fe50"}
+[PREVIOUS_RELEASE] = RELEASE_COMMITS.values()
+# Release 0.3.0, with which the step `agent-clients` stores the conversations that `mneme doctor` repairs.
+CLIENT_TEXT_RELEASE = "6da3845d"
 MUTANTS = ("build", "build-mutants")
 RELEASES = ("build", "build-releases")
 MNEME = ".build/release/mneme"
@@ -125,8 +126,7 @@ STEPS = [
         "--nodes $nodes --seconds 10 || exit; done", Load.ALONE),
     Step("build-mutants", "scripts/mutants build mneme,mneme-index,mneme-sim", Load.BACKGROUND),
     Step(
-        "build-releases",
-        f"for commit in ddd25f7 {' '.join(RELEASE_COMMITS.values())}; do scripts/build-commit $commit || exit; done",
+        "build-releases", f"scripts/build-commit {PREVIOUS_RELEASE} && scripts/build-commit {CLIENT_TEXT_RELEASE}",
         Load.BACKGROUND, requires=HISTORY),
 
     # The steps `overload`, `cases` and `fleet-chaos` have the rest of `make chaos`.
@@ -157,12 +157,11 @@ STEPS = [
     campaign("failover", "--repetitions 3"),
     campaign("membership"),
     campaign("freshness", "--rounds 200"),
-    campaign("upgrade", load=Load.EXCLUSIVE, builds=RELEASES, requires=HISTORY),
     Step(
-        "upgrade-previous", make("upgrade", PREVIOUS_RELEASE) + f" && {HARNESS} run --workload memories --nodes 3 "
+        "upgrade", make("upgrade") + f" && {HARNESS} run --workload memories --nodes 3 "
         f'--rate 40 --faults kill,partition --other-mneme "$(scripts/build-commit {PREVIOUS_RELEASE})"',
         Load.EXCLUSIVE, RELEASES, HISTORY),
-    Step("upgrade-fleet", make("upgrade", "9b9748a9 --fleet"), Load.EXCLUSIVE, RELEASES, HISTORY),
+    Step("upgrade-fleet", make("upgrade", "--fleet"), Load.EXCLUSIVE, RELEASES, HISTORY),
 
     # Checks every MCP tool, with the official Python client.
     recipe("mcp-clients", "Tests/Integration/MCPSession/official", packages=VENV),
@@ -187,11 +186,7 @@ STEPS = [
         "python-threads", "scripts/python-environment && MNEME_EXECUTABLE=.build/release/mneme "
         ".build/python/bin/pytest --quiet clients/python/tests/long_threads.py", Load.EXCLUSIVE, requires=HISTORY),
     Step("python-oldest", f"MNEME_EXECUTABLE={MNEME} scripts/test-oldest-python", requires=MICROMAMBA),
-    *(
-        Step(
-            f"clients-{release}", f"MNEME_EXECUTABLE=.build/release/mneme scripts/test-release {release}",
-            requires=HISTORY, reads=Reads.MANUAL)
-        for release in RELEASE_COMMITS),
+    Step("released-programs", f"MNEME_EXECUTABLE={MNEME} scripts/test-release", requires=HISTORY, reads=Reads.MANUAL),
     Step(
         "comparison", f"MNEME_EXECUTABLE={MNEME} scripts/test-release --compare", builds=RELEASES, requires=HISTORY,
         reads=Reads.MANUAL),

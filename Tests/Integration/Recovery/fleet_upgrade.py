@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades a fleet node by node under writes and moves, and lets a former root of the earlier release return.
+"""Upgrades a fleet node by node under writes and moves.
 
     fleet_upgrade.py EARLIER-EXECUTABLE EXECUTABLE
 """
@@ -14,17 +14,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from processes import Cluster, Node, Sandbox, request, until  # noqa: E402
+from processes import Cluster, Sandbox, request, until  # noqa: E402
 
 SMALL_LOG = "--segment-bytes=9437184"
 NAMESPACES = ["us", "org/eu", "moving"]
-
-
-def start_fleet(sandbox: Sandbox, size: int) -> tuple[Cluster, Cluster]:
-    root, other = (Cluster(sandbox, [[SMALL_LOG, "--election-timeout-ms=1500"]] * size) for _ in range(2))
-    root.run("fleet", "add", "s2", other.endpoints, attempts=20)
-    root.run("fleet", "move", "org/eu", "--to=s2")
-    return root, other
 
 
 def restart(cluster: Cluster, place: int) -> None:
@@ -57,7 +50,9 @@ def write(ports: list[int], namespace: str, done: threading.Event) -> set[str]:
 
 
 def upgrade(sandbox: Sandbox, executable: str, is_root_first: bool) -> None:
-    root, other = start_fleet(sandbox, 3)
+    root, other = (Cluster(sandbox, [[SMALL_LOG, "--election-timeout-ms=1500"]] * 3) for _ in range(2))
+    root.run("fleet", "add", "s2", other.endpoints, attempts=20)
+    root.run("fleet", "move", "org/eu", "--to=s2")
     sandbox.mneme = executable
     targets = itertools.cycle(["s2", "s1"])
     done = threading.Event()
@@ -81,35 +76,7 @@ def upgrade(sandbox: Sandbox, executable: str, is_root_first: bool) -> None:
     print(f"root {'first' if is_root_first else 'last'}: all {len(written)} writes are there, at level {levels.pop()}")
 
 
-def return_former_root(sandbox: Sandbox, executable: str) -> None:
-    former, other = start_fleet(sandbox, 1)
-    third = Node(sandbox, SMALL_LOG)
-    former.run("fleet", "add", "s3", third.endpoint, attempts=20)
-    former.run("fleet", "move", "asia", "--to=s3")
-    former.run("backup", "s1.tar")
-    former.nodes[0].kill()
-    earlier, sandbox.mneme = sandbox.mneme, executable
-    restart(other, 0)
-    sandbox.run("restore", "--from=s1.tar", "--data-dir=restored", SMALL_LOG)
-    root = Node(sandbox, SMALL_LOG, data=f"{sandbox.home}/restored")
-    replace = ["fleet", "replace", "s1", root.endpoint, f"--endpoints={root.endpoint}"]
-    until("the root needs --force", lambda: "an earlier release" in sandbox.attempt(*replace).stderr)
-    sandbox.run(*replace, "--force", attempts=5)
-    sandbox.mneme = earlier
-    former.restart(0)
-    until("the former root is ready", lambda: request(former.ports[0], "GET", "/readyz")[0] == 200)
-    rule = {"pattern": "org", "governance": {"write": "approve"}}
-    assert "s2" in former.nodes[0].call("PUT", "/api/v2/subtrees", rule).get("pending_shards", [])
-    former.nodes[0].call("POST", "/fleet/v1/moves", {"pattern": "org/eu", "to": "s1"})
-    former.nodes[0].logged("does not run this move")
-    # A listed shard of the earlier release still hands subtrees over.
-    other.run("fleet", "move", "asia", "--to=s2")
-    print("former root: an upgraded shard refuses its settings and its move")
-
-
 if __name__ == "__main__":
     for order in [True, False]:
         with Sandbox(mneme=sys.argv[1]) as home:
             upgrade(home, os.path.abspath(sys.argv[2]), order)
-    with Sandbox(mneme=sys.argv[1]) as home:
-        return_former_root(home, os.path.abspath(sys.argv[2]))

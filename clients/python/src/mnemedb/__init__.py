@@ -43,7 +43,7 @@ from ._records import (
 from ._values import Erasure, Page
 from ._watch import AsyncWatch, Change, Watch
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "Append", "ApprovalPending", "AsyncClient", "AsyncRecords", "AsyncWatch", "Change", "Check", "Client", "Conflict",
