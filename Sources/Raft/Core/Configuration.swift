@@ -16,7 +16,7 @@ public struct Configuration: Hashable, Sendable {
     public private(set) var usedThrough: NodeID
     /// Ids below `usedThrough` that were never used, as ascending, non-adjacent ranges.
     public private(set) var skipped: [ClosedRange<NodeID>]
-    /// The feature level that every member supports. It gates new kinds of entries and commands during a rolling
+    /// The feature level that every member must support. It gates new kinds of entries and commands during a rolling
     /// upgrade.
     public private(set) var featureLevel: UInt16
     /// A random value that distinguishes this cluster from all others, even those with the same name. It is zero until
@@ -72,6 +72,11 @@ public struct Configuration: Hashable, Sendable {
 
     public var isNone: Bool { voters.isEmpty }
     public var isJoint: Bool { !outgoing.isEmpty }
+    /// Whether there are several voters, and a leader has yet to record the first feature level or one of their
+    /// incarnations. The vote of an unrecorded incarnation counts only in a unanimous election.
+    public var isBootstrapping: Bool {
+        voters.count > 1 && (featureLevel == 0 || voters.contains { incarnation(of: $0) == 0 })
+    }
     /// The ids of all members, in ascending order.
     public var memberIDs: [NodeID] { members.map(\.id) }
     /// The ids of the non-voting members, in ascending order.

@@ -42,6 +42,9 @@ public struct CoreOptions: Hashable, Sendable {
     public var clockDriftPerThousand: Int
     /// The duration of a tick. Only leader leases use it.
     public var tickNanoseconds: UInt64
+    /// The lowest feature level at which this build serves. A leader raises the cluster to it without waiting for
+    /// members that do not respond.
+    public var featureLevelMin: UInt16
     /// The highest feature level that this build supports.
     public var featureLevelMax: UInt16
     /// Whether a node with an empty log needs the votes of all voters instead of a majority, so that a new cluster
@@ -65,7 +68,7 @@ public struct CoreOptions: Hashable, Sendable {
         uncommittedBytesMax: Int = 64 << 20, unappliedBytesMax: Int = 64 << 20, tailBytesMax: Int = 32 << 20,
         entryBytesMax: Int = 26 << 20, readsMax: Int = 65_536, leaderLeaseReads: Bool = false,
         clockDriftPerThousand: Int = 10,
-        tickNanoseconds: UInt64 = 10_000_000, featureLevelMax: UInt16 = 1,
+        tickNanoseconds: UInt64 = 10_000_000, featureLevelMin: UInt16 = 0, featureLevelMax: UInt16 = 1,
         bootstrapsUnanimously: Bool = false, incarnation: UInt64 = 0,
         preVote: Bool = true, checkQuorum: Bool = true
     ) {
@@ -82,6 +85,7 @@ public struct CoreOptions: Hashable, Sendable {
         self.leaderLeaseReads = leaderLeaseReads
         self.clockDriftPerThousand = clockDriftPerThousand
         self.tickNanoseconds = tickNanoseconds
+        self.featureLevelMin = featureLevelMin
         self.featureLevelMax = featureLevelMax
         self.bootstrapsUnanimously = bootstrapsUnanimously
         self.incarnation = incarnation
@@ -104,6 +108,9 @@ public struct CoreOptions: Hashable, Sendable {
             ("unappliedBytesMax", unappliedBytesMax), ("entryBytesMax", entryBytesMax), ("readsMax", readsMax),
         ]
         for (name, value) in sizes where value < 1 { return "\(name) is \(value), but must be at least 1" }
+        if featureLevelMin > featureLevelMax {
+            return "featureLevelMin is \(featureLevelMin), but must be at most featureLevelMax"
+        }
         if !(0..<1000).contains(clockDriftPerThousand) {
             return "clockDriftPerThousand is \(clockDriftPerThousand), but must be from 0 to 999"
         }

@@ -158,8 +158,7 @@ public struct Heartbeat: Hashable, Sendable {
 /// A follower's response to a `Heartbeat`.
 public struct HeartbeatReply: Hashable, Sendable {
     public var round: UInt64
-    /// The highest feature level that the sender supports. The leader raises the cluster's level once all members
-    /// support it.
+    /// The highest feature level that the sender supports. The leader derives the cluster's level from these.
     public var featureLevelMax: UInt16
     /// Repeats `AppendReply.matched` in case that response was lost. Zero if there is nothing to report.
     public var matched: LogIndex

@@ -85,10 +85,26 @@ extension RaftCore {
         return level
     }
 
+    /// Whether a quorum supports `featureLevelMin`, and every other member has been silent for a whole election timeout
+    /// of this leadership. `isSilent` is not enough: it also holds for an older build whose first reply is on its way.
+    private var mayRaiseToMinimumLevel: Bool {
+        var supporters = [nodeID]
+        for peer in peers where peer.departure == nil && peer.silentTicks < options.electionTimeoutTicks {
+            guard peer.featureLevelMax >= options.featureLevelMin else { return false }
+            supporters.append(peer.peer)
+        }
+        return configuration.hasQuorum(of: supporters.contains)
+    }
+
     private mutating func refineConfiguration() {
+        var level = commonFeatureLevel
+        // Nothing is served below the minimum, so a dead member must not keep the cluster there.
+        if configuration.featureLevel < options.featureLevelMin, mayRaiseToMinimumLevel {
+            level = max(level, options.featureLevelMin)
+        }
         // If the cluster has no random identity yet, derive one from the incarnation, which is random and unique to
         // this data directory and therefore to this cluster.
-        let next = recordingIncarnations(in: configuration).refining(incarnations: [], featureLevel: commonFeatureLevel)
+        let next = recordingIncarnations(in: configuration).refining(incarnations: [], featureLevel: level)
             .identified(seed: options.incarnation)
         if next != configuration { appendConfiguration(next, proposal: .none) }
     }

@@ -3,7 +3,7 @@
 /// Both values are random, so a node of another cluster with the same name will not match by accident. They are not
 /// secret.
 public struct ClusterClaim: Hashable, Sendable {
-    /// The committed identity of the sender's cluster, or zero if it is not known yet.
+    /// The committed identity of the sender's cluster, or zero if it is not known yet or is withheld.
     public var identity: UInt64
     /// The incarnation (data directory id) that the sender's cluster has recorded for the receiver's id, or zero.
     public var knownIncarnation: UInt64

@@ -42,8 +42,13 @@ public struct PeerAdmission: Hashable, Sendable {
     private var belongsToCluster: Bool { identity != 0 || knownIncarnation(of: nodeID) != 0 }
 
     /// Returns the evidence of cluster membership to send to `peer`.
+    ///
+    /// An initial member can fail after its first vote, before a leader has recorded its directory. The identity is
+    /// withheld from it, because it could not verify one and would take its own cluster for another.
     public func claim(to peer: NodeID) -> ClusterClaim {
-        ClusterClaim(identity: identity, knownIncarnation: knownIncarnation(of: peer))
+        let known = knownIncarnation(of: peer)
+        if known == 0, configuration.isVoter(peer) { return .none }
+        return ClusterClaim(identity: identity, knownIncarnation: known)
     }
 
     /// The members with which this node wants to bootstrap a cluster, or none if it belongs to one already.
@@ -115,8 +120,8 @@ public struct PeerAdmission: Hashable, Sendable {
         // A peer on an older protocol sends no claim, and cannot be a member of a cluster that has an identity. It
         // would stop on any permanent refusal without checking the proof, so it gets `otherVersion` instead.
         guard version >= Hello.claimsVersion else { return identity == 0 ? byMembership : .otherVersion }
-        // A cluster with an identity has recorded the directories of all its voters. The peer's cluster has not
-        // recorded this voter's, so it is a different cluster.
+        // A cluster shows its identity to its own voters only together with their incarnations. The peer has not
+        // recorded this voter's, so it belongs to a different cluster.
         if claim.identity != 0, configuration.isVoter(nodeID) { return .otherCluster }
         if let byMembership { return byMembership }
         // Refuse an unknown node. If it were a leader that joined while this node was disconnected, it would have this

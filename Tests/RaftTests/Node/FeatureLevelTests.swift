@@ -2,11 +2,12 @@ import Raft
 import Simulator
 import Testing
 
-/// Tests mixed-version clusters. The feature level rises only when every member supports it, and a build that does not
-/// support the current level stops.
+/// Tests mixed-version clusters. Above the minimum, the feature level rises only when every member supports it. A build
+/// that does not support the current level stops.
 @Suite struct FeatureLevelTests {
-    private static func cluster(olderBuilds: [NodeID]) throws -> ListCluster {
+    private static func cluster(olderBuilds: [NodeID], levelMin: UInt16 = 0) throws -> ListCluster {
         var options = ListCluster.Options()
+        options.core.featureLevelMin = levelMin
         options.olderBuilds = olderBuilds
         options.network.encodesMessages = true
         let cluster = try ListCluster(seed: 7, options: options)
@@ -35,6 +36,27 @@ import Testing
         #expect(cluster.run(forNanoseconds: 5_000_000_000) { !cluster.acknowledged.isEmpty })
         #expect(try cluster.healAndConverge())
         #expect(cluster.violations() == [])
+    }
+
+    @Test func anOlderNodeThatMissedTheRiseToTheMinimumStopsAndCatchesUpOnceUpgraded() throws {
+        let older = NodeID(3)
+        let cluster = try Self.cluster(olderBuilds: [older], levelMin: 1)
+        cluster.run(forNanoseconds: 5_000_000_000)
+        #expect(Self.level(cluster) == 0)
+        cluster.crash(older, .kill)
+        #expect(cluster.run(forNanoseconds: 10_000_000_000) { Self.level(cluster) == 1 })
+        cluster.propose(Array("two of three".utf8), on: try #require(cluster.leader))
+        #expect(cluster.run(forNanoseconds: 5_000_000_000) { !cluster.acknowledged.isEmpty })
+        try cluster.start(older)
+        #expect(cluster.run(forNanoseconds: 5_000_000_000) { !cluster.failures.isEmpty })
+        let stop = try #require(cluster.failures.first)
+        #expect(stop.node == older)
+        #expect(stop.reason.contains("feature level 1, but this build supports at most 0: start a newer build"))
+        cluster.cluster.node(older).isOlderBuild = false
+        try cluster.start(older)
+        #expect(try cluster.healAndConverge())
+        #expect(cluster.cluster.monitor.violations == [])
+        #expect(cluster.failures.count == 1)
     }
 
     @Test func noEntryUsesTheDictionaryUntilEveryMemberKnowsIt() throws {

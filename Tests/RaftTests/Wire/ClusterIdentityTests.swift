@@ -56,6 +56,20 @@ import Testing
         }
     }
 
+    @Test func `an initial member whose directory was never recorded returns to a cluster that has an identity`() {
+        let members = [101, 102, 0].enumerated().map { Member(id: NodeID(UInt64($0 + 1)), incarnation: UInt64($1)) }
+        var leader = node(1, of: 100)
+        leader.configuration = Configuration(members: members, voters: members.map(\.id), identity: 100)
+        let returning = node(3, of: 100, isBound: false)
+        #expect(dial(leader, returning) == .connected)
+        #expect(dial(returning, leader) == .connected)
+        for hasIdentity in [true, false] {
+            let stranger = node(3, of: 200, hasIdentity: hasIdentity)
+            #expect(dial(leader, stranger) == .refused)
+            #expect(dial(stranger, leader) == .refused)
+        }
+    }
+
     @Test(arguments: [true, false])
     func `a removed or wiped node still stops when its own cluster refuses it`(hasIdentity: Bool) {
         #expect(dial(node(2, of: 100, hasIdentity: hasIdentity), node(1, of: 100, members: [1, 3])) == .dismissed)

@@ -82,7 +82,10 @@ public final class SimulatedNode: @unchecked Sendable {
     private func open(in cluster: SimulatedCluster, monitor: ClusterMonitor) throws {
         let options = cluster.options
         var core = options.core
-        if isOlderBuild { core.featureLevelMax = 0 }
+        if isOlderBuild {
+            core.featureLevelMin = 0
+            core.featureLevelMax = 0
+        }
         try WriteAheadLog.removeSpares(disk: disk)
         let machine = try host.open(featureLevelMax: core.featureLevelMax)
         let observed = ObservedStateMachine(machine)

@@ -35,10 +35,12 @@ extension Plan {
         cluster.nodeCount = nodeCount
     }
 
-    /// Makes one run in four start with an older build on some or all nodes.
+    /// Makes one run in four start with an older build on some or all nodes. In half of those, the newer build
+    /// raises the feature level without the members that do not respond.
     private mutating func drawBuilds(_ random: inout SplitMix64) {
         guard random.next(below: 4) == 0 else { return }
         mixBuilds(&random)
+        if random.next(below: 2) == 0 { cluster.core.featureLevelMin = 1 }
     }
 
     /// Starts some or all nodes with an older build. Three in four such clusters are upgraded during the run.

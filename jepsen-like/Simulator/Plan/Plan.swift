@@ -92,6 +92,7 @@ extension Plan: CustomStringConvertible {
         if !cluster.olderBuilds.isEmpty {
             let moment = upgradeAtNanoseconds == 0 ? "for ever" : "until \(upgradeAtNanoseconds / 1_000_000) ms"
             lines.append("an earlier build on \(cluster.olderBuilds) \(moment)")
+            if cluster.core.featureLevelMin > 0 { lines.append("a majority may raise the feature level") }
         }
         lines.append("\(faults.count) planned faults up to \(faultsEndNanoseconds / 1_000_000) ms")
         return lines.joined(separator: "\n")

@@ -11,6 +11,6 @@ public enum Probe: UInt8, Sendable, CaseIterable {
     case configurationJoint, configurationFinal, jointLeftByNewLeader, learnerPromoted, configurationTruncated
     case memberRemoved, leaderRemoved, strangerIgnored, incarnationBound
     case restartAfterKill, outdatedCopyStopped, startRefused, stoppedByDiskError, stoppedByFullDisk
-    case buildUpgraded, featureLevelRaised, olderLayoutSent
+    case buildUpgraded, featureLevelRaised, olderBuildStopped
     case allNodesDown, majorityDown, pausedLeader, wallClockBack
 }

@@ -14,7 +14,6 @@ struct ProbeMonitor {
     mutating func observe(_ message: RaftMessage, in cluster: SimulatedCluster, _ counters: inout Counters) {
         if message.term < highestTerm { counters.count(.lateMessageOfOldTerm) }
         highestTerm = max(highestTerm, message.term)
-        if cluster.node(message.from).isOlderBuild { counters.count(.olderLayoutSent) }
         if cluster.node(message.from).isDamaged { counters.count(.strangerIgnored) }
         switch message.body {
         case .voteRequest:

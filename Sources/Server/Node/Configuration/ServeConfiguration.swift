@@ -230,7 +230,7 @@ public struct ServeConfiguration: Sendable {
             heartbeatTicks: Int(max(1, heartbeatMilliseconds / tickMilliseconds)),
             electionTimeoutTicks: Int(max(4, electionTimeoutMilliseconds / tickMilliseconds)),
             leaderLeaseReads: leaseReads, tickNanoseconds: tickMilliseconds * 1_000_000,
-            featureLevelMax: FeatureLevel.max, bootstrapsUnanimously: true)
+            featureLevelMin: FeatureLevel.min, featureLevelMax: FeatureLevel.max, bootstrapsUnanimously: true)
         options.probesVoters = true
         // A stall is known before the write that met it times out, unless a long election timeout asks for patience.
         options.stallTicks = max(Int(8_000 / tickMilliseconds), 4 * options.electionTimeoutTicks)

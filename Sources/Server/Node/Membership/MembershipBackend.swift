@@ -70,7 +70,7 @@ extension MembershipState {
                     id: $0.peer.rawValue, matchIndex: $0.match.rawValue,
                     silentMilliseconds: UInt64(max(0, $0.silentTicks)) * tickMilliseconds)
             }, silent: core.silentMembers, stalled: core.stalledMembers, disconnected: core.disconnectedPairs,
-            isBootstrapping: core.configuration.featureLevel == 0 && core.configuration.voters.count > 1,
+            isBootstrapping: core.configuration.isBootstrapping,
             ownStall: core.stall ?? core.stalledMembers.first { $0.id == core.nodeID }?.cause, sites: sites)
     }
 }
