@@ -112,7 +112,8 @@ final class DatabaseImportSource: ImportSource {
     func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {
         guard counts.contains(where: { $0.table == table }) else { return [] }
         // A `LegacySnapshot` stores the kinds of rows that schema 16 has no table for as JSON in `mneme_rows`.
-        let (name, columns) = (Self.tables[table]?.name ?? "mneme_rows", columns[table])
+        let name = Self.tables[table]?.name ?? "mneme_rows"
+        let columns = columns[table]
         let sql = """
             SELECT rowid, \(columns?.joined(separator: ", ") ?? "json") FROM \(name)
             WHERE rowid > ?1 \(columns == nil ? "AND list = '\(table.rawValue)'" : "") ORDER BY rowid LIMIT ?2

@@ -112,7 +112,8 @@ package enum ImportFile {
         _ file: FileHandle, after head: [UInt8], path: String, spooling spool: RecordSpool
     ) throws -> [UInt8] {
         guard head.first == UInt8(ascii: "{") else { return head + (try file.readToEnd() ?? Data()) }
-        var (splitter, chunk) = (ExportSplitter(), head)
+        var splitter = ExportSplitter()
+        var chunk = head
         while !chunk.isEmpty {
             for record in splitter.consume(chunk) { try spool.append(record, of: path) }
             chunk = Array(try file.read(upToCount: 1 << 20) ?? Data())

@@ -53,7 +53,10 @@ package struct RecordReader {
     }
 
     private mutating func hasByte() throws(ToolError) -> Bool {
-        if offset == chunk.count { (chunk, offset) = (try stream.next() ?? [], 0) }
+        if offset == chunk.count {
+            chunk = try stream.next() ?? []
+            offset = 0
+        }
         return offset < chunk.count
     }
 
@@ -139,7 +142,9 @@ package struct RecordReader {
     /// Repairs the UTF-16 surrogates that programs leave when they cut or encode a text by 16-bit units. A pair becomes
     /// its character, and a lone surrogate becomes U+FFFD.
     private static func repairingSurrogates(_ bytes: [UInt8]) -> [UInt8] {
-        var (repaired, halves, index) = ([UInt8](), [UInt16](), 0)
+        var repaired = [UInt8]()
+        var halves = [UInt16]()
+        var index = 0
         while index < bytes.count {
             if let (half, width) = surrogate(in: bytes, at: index) {
                 halves.append(half)

@@ -33,7 +33,8 @@ final class RecordSpool {
     func next(limit: Int) throws(ToolError) -> [JSONValue] {
         guard let file else { return [] }
         guard readCount > 0 || fseek(file, 0, SEEK_SET) == 0 else { throw Self.failure }
-        var (records, total) = ([JSONValue](), 0)
+        var records = [JSONValue]()
+        var total = 0
         while readCount < count, records.count < limit, total < Self.batchBytes {
             var bytes = [UInt8](repeating: 0, count: sizes[readCount])
             guard fread(&bytes, 1, sizes[readCount], file) == bytes.count else { throw Self.failure }

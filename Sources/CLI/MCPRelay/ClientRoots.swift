@@ -45,7 +45,10 @@ final class ClientRoots: Sendable {
         guard let id = response["id"]?.stringValue, id.hasPrefix(Self.idPrefix) else { return false }
         let directory = response["result"].flatMap(Self.directory)
         state.withLock { state in
-            if id == "\(Self.idPrefix)\(state.requests)" { (state.directory, state.deadline) = (directory, nil) }
+            if id == "\(Self.idPrefix)\(state.requests)" {
+                state.directory = directory
+                state.deadline = nil
+            }
         }
         return true
     }

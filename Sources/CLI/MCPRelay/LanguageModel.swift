@@ -62,7 +62,8 @@ public final class LanguageModel: Sendable {
             let reply: JSONValue
             let choice: JSONValue
             do {
-                let (api, key) = try (ModelAPIURL(url), ModelAPIKey(variable: "MNEME_LLM_KEY", in: environment))
+                let api = try ModelAPIURL(url)
+                let key = try ModelAPIKey(variable: "MNEME_LLM_KEY", in: environment)
                 let request = api.request("chat/completions", key: key, userAgent: userAgent, body: body.encoded())
                 reply = try await send(request, to: api.endpoint, key: key)
                 choice = reply["choices"]?.arrayValue?.first ?? .null
@@ -90,7 +91,8 @@ public final class LanguageModel: Sendable {
     private static func answer(
         in reply: JSONValue, endedBy field: String, to question: String, limit: String
     ) throws(CallFailure) -> String {
-        let (end, content) = (reply[field] ?? .null, reply["message"]?["content"])
+        let end = reply[field] ?? .null
+        let content = reply["message"]?["content"]
         let reason = (end.isNull ? "" : end.stringValue ?? end.text).lowercased()
         let isTooLong = reason.hasSuffix("length") || reason == "max_tokens"
         guard normalEnds.contains(reason) || isTooLong else { throw aborted(reason) }

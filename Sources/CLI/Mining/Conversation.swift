@@ -211,7 +211,8 @@ struct Conversation {
     /// divided. Parts are filled from the start, so a conversation that grows keeps all but its last part.
     /// A removed piece keeps its space, so that no other text moves to another memory. A part can thus be empty.
     var parts: [Part] {
-        var (parts, size) = ([Part](), 0)
+        var parts = [Part]()
+        var size = 0
         for message in messages {
             for (index, text) in message.pieces.enumerated() {
                 size += text.utf8.count

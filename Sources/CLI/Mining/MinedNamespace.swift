@@ -40,8 +40,11 @@ final class MinedNamespace {
         var minedTitleHash: String? { noteFields["mined_title"]?.objectValue?.members.first?.key }
 
         init(_ memory: JSONValue) {
-            let (metadata, current) = (memory["metadata"] ?? .null, memory.string("content").fingerprint)
-            (id, title, tier) = (memory.string("id"), memory.string("title"), memory.string("tier"))
+            let metadata = memory["metadata"] ?? .null
+            let current = memory.string("content").fingerprint
+            id = memory.string("id")
+            title = memory.string("title")
+            tier = memory.string("tier")
             priority = memory.integer("priority")
             expiresAt = memory["expires_at"]?.stringValue
             origin = metadata["mined_id"]?.stringValue

@@ -118,7 +118,8 @@ package final class Miner {
         if options.isCapture || conversation.hasClientText {
             conversation.removedKeys.formUnion(namespace.editedKeys(of: conversation))
         }
-        let (parts, source) = (conversation.parts, conversation.format.source)
+        let parts = conversation.parts
+        let source = conversation.format.source
         guard let first = parts.first else {
             return summary.skip(conversation, conversation.isShort ? .tooShort : .noText)
         }
@@ -316,7 +317,8 @@ package final class Miner {
     private func create(
         _ part: Conversation.Part, titled title: String, _ metadata: JSONValue, in namespace: String
     ) async throws -> MinedNamespace.Stored {
-        let (now, source) = (Now.text, metadata.string("mined_from"))
+        let now = Now.text
+        let source = metadata.string("mined_from")
         var memory: JSONValue = [
             "id": .string(UUID().uuidString.lowercased()), "tier": .string(options.tier),
             "namespace": .string(namespace),

@@ -47,7 +47,8 @@ enum PlainText {
             { bytes[$0 - 1] == 0x0A && bytes[$0 - 2] == 0x0A }, { bytes[$0 - 1] == 0x0A }, { bytes[$0 - 1] == 0x20 },
             { !UTF8.isContinuation(bytes[$0]) },
         ]
-        var (pieces, start) = ([String](), 0)
+        var pieces = [String]()
+        var start = 0
         while start < bytes.count {
             var end = bytes.count
             if end - start > bytesMax {

@@ -44,7 +44,8 @@ public struct Checkout: Sendable {
             if paths.count != 3 { gitFailure = Self.gitFailure(in: directory) }
             return
         }
-        let (top, common) = (paths[0], URL(fileURLWithPath: paths[2]))
+        let top = paths[0]
+        let common = URL(fileURLWithPath: paths[2])
         let main = common.lastPathComponent.hasPrefix(".") ? common.deletingLastPathComponent() : common
         root = paths[1] == paths[2] || main.path == Self.home ? top : main.path
         gitDirectory = common.path

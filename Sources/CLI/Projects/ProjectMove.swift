@@ -38,7 +38,8 @@ public struct ProjectMove {
     }
 
     private func list(from source: String, to target: String) async throws -> [Step] {
-        var (steps, cursor) = ([Step](), "")
+        var steps = [Step]()
+        var cursor = ""
         let path = "/api/v1/memories?subtree=true&limit=200&namespace=\(QueryString.percentEncoded(source))&cursor="
         repeat {
             let page = try await client.document("GET", path + QueryString.percentEncoded(cursor))

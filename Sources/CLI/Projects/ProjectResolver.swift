@@ -54,7 +54,10 @@ public struct ProjectResolver: Sendable {
         let project: Project
         let kind: Kind
 
-        init(_ project: Project, _ kind: Kind) { (self.project, self.kind) = (project, kind) }
+        init(_ project: Project, _ kind: Kind) {
+            self.project = project
+            self.kind = kind
+        }
     }
 
     private typealias Entry = ProjectRegistry.Entry
@@ -153,7 +156,8 @@ public struct ProjectResolver: Sendable {
         }
         var entry = entry
         guard let choice = try await choose(for: checkout, identity, &entry, intent) else { return nil }
-        let (project, namespace) = (choice.project, choice.project.namespace)
+        let project = choice.project
+        let namespace = choice.project.namespace
         if intent == .read, namespace != identity.name { checkout.recordIdentity() }
         guard intent == .write || (intent == .read && ![.new, .readOnly].contains(choice.kind)) else { return project }
         entry.namespaces[identity.address] = namespace

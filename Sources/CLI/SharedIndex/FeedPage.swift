@@ -46,7 +46,10 @@ struct FeedPage: Sendable {
             let vectors = json["vectors"]?.arrayValue, let lag = json["lag_ms"]?.integerValue,
             let clusterName = json["cluster_name"]?.stringValue
         else { return nil }
-        (self.identity, self.position, self.index, self.hasMore) = (identity, position, index, hasMore)
+        self.identity = identity
+        self.position = position
+        self.index = index
+        self.hasMore = hasMore
         self.clusterName = clusterName
         fleet = json["fleet"]?["root"]?.stringValue.map {
             Fleet(
@@ -72,7 +75,8 @@ struct FeedPage: Sendable {
 
     /// Replaces each `\u0000` in a JSON text with U+FFFD, because PostgreSQL's text cannot hold it.
     static func replacingNUL(in json: consuming [UInt8]) -> [UInt8] {
-        var (bytes, index) = (json, 0)
+        var bytes = json
+        var index = 0
         while index < bytes.count, let escape = bytes[index...].firstIndex(of: UInt8(ascii: "\\")) {
             if bytes[escape...].starts(with: #"\u0000"#.utf8) {
                 bytes.replaceSubrange(escape + 2..<escape + 6, with: "fffd".utf8)

@@ -7,7 +7,10 @@ package struct Feeders: Sendable {
 
     /// - Parameter name: The name of the cluster or of the fleet's root. Other shards add their own to it.
     package init(feed: Feed, address: DatabaseAddress, name: String?, monitors: IndexMonitors) {
-        (self.feed, self.address, self.name, self.monitors) = (feed, address, name, monitors)
+        self.feed = feed
+        self.address = address
+        self.name = name
+        self.monitors = monitors
     }
 
     /// Runs until a feeder meets an error that retrying cannot cure.

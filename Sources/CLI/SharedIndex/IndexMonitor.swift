@@ -71,7 +71,10 @@ package final class IndexMonitor: Sendable {
     }
 
     func surveyed(refused: Int, silentSources: Int) {
-        state.withLock { ($0.refused, $0.silentSources) = (refused, silentSources) }
+        state.withLock {
+            $0.refused = refused
+            $0.silentSources = silentSources
+        }
     }
 
     func committed(_ page: FeedPage, _ refusals: [PageWriter.Refusal]) {

@@ -27,7 +27,9 @@ package struct IndexSearch {
     private let limit: Int
 
     package init(_ database: Database, namespace: String?, limit: Int) {
-        (self.database, self.namespace, self.limit) = (database, namespace, limit)
+        self.database = database
+        self.namespace = namespace
+        self.limit = limit
     }
 
     /// Returns the hits, and notes on the clusters that were not searched by meaning or may be out of date.
@@ -40,7 +42,8 @@ package struct IndexSearch {
         ).rows.first?.integer(0)
         let alike = sources.filter { vectors.isUsable && number != nil && $0.modelNumber == number }
         let others = sources.map(\.name).filter { name in !alike.contains { $0.name == name } }
-        var (hits, notes) = ([Hit](), sources.compactMap(\.silenceWarning))
+        var hits = [Hit]()
+        var notes = sources.compactMap(\.silenceWarning)
         if let table = alike.first?.vectorTable, let vector = query.vector {
             hits = try nearest(to: vector, in: table, alike.map(\.name), isExact: false)
             // An HNSW scan gives up after a number of rows, which a narrow filter can exhaust.

@@ -76,7 +76,10 @@ package final class ShardLocator: Sendable {
     private let workers = (0..<connectionCount).map { _ in Worker() }
     private let loads = Mutex([Int](repeating: 0, count: connectionCount))
 
-    package init(_ address: DatabaseAddress, region: String?) { (self.address, self.region) = (address, region) }
+    package init(_ address: DatabaseAddress, region: String?) {
+        self.address = address
+        self.region = region
+    }
 
     /// Returns `namespaces`, best first, and the identities of the clusters that were `searched`.
     package func answer(_ question: Question) async throws(IndexError) -> JSONValue {

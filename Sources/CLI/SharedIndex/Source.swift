@@ -70,7 +70,8 @@ package struct Source: Sendable {
     )
         async throws(IndexError)
     {
-        let (sources, endpoints) = (try all(in: database), feed.endpoints)
+        let sources = try all(in: database)
+        let endpoints = feed.endpoints
         if let known = sources.first(where: { $0.identity == head.identity }) {
             guard wanted != nil, wanted != known.name else { return }
             throw .permanent(

@@ -55,7 +55,8 @@ struct SourceFeeder: Sendable {
                 try survey(source, &vectors, in: database)
                 nextSurvey = .now + .seconds(2)
             }
-            let (feed, withVectors) = (feed, vectors.isUsable)
+            let feed = feed
+            let withVectors = vectors.isUsable
             var early: FeedPage?
             if let ahead, ahead.position == source.position { early = await ahead.page.value }
             let page: FeedPage

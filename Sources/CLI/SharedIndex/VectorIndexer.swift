@@ -17,7 +17,10 @@ struct VectorIndexer: Sendable {
     /// The indexes serve all sources, so their errors are counted for the first.
     private var monitor: IndexMonitor { monitors.all[0] }
 
-    init(address: DatabaseAddress, monitors: IndexMonitors) { (self.address, self.monitors) = (address, monitors) }
+    init(address: DatabaseAddress, monitors: IndexMonitors) {
+        self.address = address
+        self.monitors = monitors
+    }
 
     func start() {
         Thread.detachNewThread {
@@ -87,7 +90,8 @@ struct VectorIndexer: Sendable {
         let lock = try database.run("SELECT pg_try_advisory_lock($1, $2)", Self.buildLock, number)
         guard lock.rows.first?.bool(0) == true else { return }
         if try !hasIndex(number, in: database) {
-            let (table, batch) = (IndexSchema.vectorTable(number: number), 1_000)
+            let table = IndexSchema.vectorTable(number: number)
+            let batch = 1_000
             monitor.log("building the HNSW index of \(table); until then, searches read every vector")
             // An interrupted build leaves an invalid index behind.
             try database.run("DROP INDEX CONCURRENTLY IF EXISTS \(table)_hnsw")

@@ -39,7 +39,10 @@ package struct Verification {
         guard let source = try Source.all(in: database, identity: try await feed.head().identity).first else {
             throw IndexError("the cluster at \(feed.endpoints) is not in the index; start: mneme-index run")
         }
-        (self.feed, self.database, self.source, vectors) = (feed, database, source, try VectorExtension(database))
+        self.feed = feed
+        self.database = database
+        self.source = source
+        vectors = try VectorExtension(database)
     }
 
     /// - Parameter patience: The seconds that the index gets to catch up.
@@ -65,10 +68,10 @@ package struct Verification {
                 INSERT INTO differences TABLE earlier INTERSECT (\(comparison(with: current)))
                 """, source.name)
         }
-        (report.memories, report.links) = (try count("memories"), try count("memory_links"))
-        (report.vectors, report.differenceCount) = (
-            vectors.isUsable ? try count("vectors") : 0, try count("differences")
-        )
+        report.memories = try count("memories")
+        report.links = try count("memory_links")
+        report.vectors = vectors.isUsable ? try count("vectors") : 0
+        report.differenceCount = try count("differences")
         report.differences = try database.run(
             """
             SELECT kind, concat_ws(' ', id, nullif(relation, ''), nullif(target_id, '')), problem FROM differences
@@ -92,7 +95,8 @@ package struct Verification {
             }
             _ = try database.transaction { () throws(IndexError) in try writer.write(page) }
             if !isFirst { try forgetDifferences(in: page) }
-            (position, index) = (page.position, page.index)
+            position = page.position
+            index = page.index
             if let fraction = page.progress { progress(fraction) }
             guard page.hasMore else { return }
         }

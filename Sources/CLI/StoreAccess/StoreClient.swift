@@ -63,7 +63,8 @@ package struct StoreClient: Sendable {
 
     /// Returns the most recently archived memories.
     package func archived(namespace: String? = nil, limit: Int, offset: Int = 0) async throws -> [JSONValue] {
-        let (path, query) = ("/api/v1/archive", [("namespace", namespace)])
+        let path = "/api/v1/archive"
+        let query = [("namespace", namespace)]
         if namespace != nil { return try await rows(path, "archived", query, limit: limit, offset: offset) }
         var skipped = 0
         let parts = try await onEachShard { store in

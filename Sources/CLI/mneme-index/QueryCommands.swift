@@ -24,7 +24,8 @@ struct WaitCommand: AsyncParsableCommand {
     func run() async throws {
         let match = target?.wholeMatch(of: /(?:(.+):)?([0-9]{1,18})/)
         guard target == nil || match != nil else { throw ValidationError("give a log index, as 812 or NAME:812") }
-        let (index, seconds) = (match.flatMap { Int($0.2) }, options.timeout)
+        let index = match.flatMap { Int($0.2) }
+        let seconds = options.timeout
         // The deadline also holds while a connection hangs. A private queue always gets a thread.
         DispatchQueue(label: "deadline").asyncAfter(deadline: .now() + .seconds(seconds + 2)) {
             MnemeIndex.end(1, saying: "Error: timed out, because PostgreSQL or the cluster does not respond")

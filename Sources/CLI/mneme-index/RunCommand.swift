@@ -33,7 +33,9 @@ struct RunCommand: AsyncParsableCommand {
         if let name, name.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9._-]{0,62}/) == nil {
             throw IndexError.permanent("--name must be 1 to 63 letters, digits, dots, underscores or hyphens")
         }
-        let (monitors, feed, database) = (IndexMonitors(name: name), try options.feed(), try options.address())
+        let monitors = IndexMonitors(name: name)
+        let feed = try options.feed()
+        let database = try options.address()
         if let address = metrics ?? variable("MNEME_INDEX_METRICS") {
             let port = try await serve(at: address, of: "--metrics") {
                 switch $0.path {
@@ -45,7 +47,8 @@ struct RunCommand: AsyncParsableCommand {
             monitors.all[0].log("serving metrics on port \(port)")
         }
         if let address = listen ?? variable("MNEME_INDEX_LISTEN") {
-            let (locator, key) = (ShardLocator(database, region: feed.region), try Self.keyDigest())
+            let locator = ShardLocator(database, region: feed.region)
+            let key = try Self.keyDigest()
             let port = try await serve(at: address, of: "--listen") {
                 await Self.respond(to: $0, keyDigest: key, locator, monitors.all[0])
             }

@@ -22,7 +22,11 @@ struct CommandRoute {
     init(_ words: [String]) {
         rest = words[...]
         // A search among all commands of the root would delay each prompt that runs a hook.
-        if words.first == "mcp" { (command, path, rest) = (MCPCommand.self, ["mcp"], words.dropFirst()) }
+        if words.first == "mcp" {
+            command = MCPCommand.self
+            path = ["mcp"]
+            rest = words.dropFirst()
+        }
         while let word = rest.first, !command.configuration.subcommands.isEmpty {
             var count = 1
             if let next = command.subcommand(named: word) {

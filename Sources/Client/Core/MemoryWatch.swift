@@ -173,7 +173,8 @@ public actor MemoryWatch: AsyncSequence, AsyncIteratorProtocol {
                     failures.append(failure)
                     isHopeless = isHopeless && isPersistent
                 case .answered(let response):
-                    let (status, message) = (response.status, ErrorText.message(of: response))
+                    let status = response.status
+                    let message = ErrorText.message(of: response)
                     guard status == 404 || status >= 500 || (status == 429 && isResuming) else {
                         throw .refused(endpoint: endpoint, status: status, message: message)
                     }

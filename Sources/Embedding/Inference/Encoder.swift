@@ -114,7 +114,8 @@ private struct EncoderLoader {
     init(file: ModelFile, family: Encoder.Family, integers: mneme_integer_kernels?) {
         self.file = file
         self.family = family
-        (width, inner) = (family.width, family.innerWidth)
+        width = family.width
+        inner = family.innerWidth
         let prefix = family.prefix
         self.integers = integers
         // A file without any layer is rejected later, when the first layer is read.

@@ -23,7 +23,8 @@ extension RecordFields {
             throw failure("created_at", "and updated_at are required")
         }
         var valueBytes = 0
-        let ((space, key), content) = try (name(), content(&valueBytes, jsonName: "json"))
+        let (space, key) = try name()
+        let content = try content(&valueBytes, jsonName: "json")
         var record = StoredRecord(space, key, content, version: 0, at: updated)
         record.createdNanoseconds = created
         record.expiresNanoseconds = try time("expires_at") ?? record.expiresNanoseconds

@@ -121,7 +121,8 @@ struct PeerReplicator: Sendable {
     }
 
     private func initialProgress() async throws(ServiceError) -> Progress {
-        let (address, now) = (address, clock.monotonicNanoseconds())
+        let address = address
+        let now = clock.monotonicNanoseconds()
         // A copy must include everything that earlier leaders committed, which a newly elected leader may not have
         // applied yet.
         _ = try await service.readBarrier(.linearizable, timeoutMilliseconds: 10_000)
@@ -246,7 +247,9 @@ struct PeerReplicator: Sendable {
 
     /// Chooses the next items to push. They are all read from one snapshot of the store.
     private func nextWork(_ progress: Progress, nowNanoseconds now: UInt64) async throws(ServiceError) -> Work {
-        let (address, position, copy) = (address, progress.position, progress.copy)
+        let address = address
+        let position = progress.position
+        let copy = progress.copy
         let isTurnOfCopy = progress.isCopyNext
         let isRetryDue = copy == nil && now >= progress.deadLetterRetryAt
         let lastRetried = progress.lastRetried

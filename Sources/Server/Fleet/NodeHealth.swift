@@ -31,7 +31,8 @@ final class NodeHealth: Sendable {
             let now = ContinuousClock.now
             for address in addresses { state.probed[address]?.lastNeeded = now }
             let up = addresses.filter { state.probed[$0]?.isDown != true }
-            let (failures, oldest) = (state.failures, now - Self.avoidance)
+            let failures = state.failures
+            let oldest = now - Self.avoidance
             return (up.isEmpty ? addresses : up).min {
                 max(oldest, failures[$0] ?? oldest) < max(oldest, failures[$1] ?? oldest)
             }

@@ -90,7 +90,8 @@ public struct Gossip: Sendable {
 
     private mutating func list(_ listed: [Shard]) -> [Effect] {
         guard listed != shards else { return [] }
-        let (known, hashBefore) = (records, hash)
+        let known = records
+        let hashBefore = hash
         shards = listed
         table = Dictionary(listed.map { ($0.identity, Sites()) }) { first, _ in first }
         hash = 0

@@ -136,7 +136,9 @@ public final class MCPHandler: Sendable {
         var capabilities = ServerCapabilities()
         let (name, tier, project): (String?, String?, String?)
         do {
-            (name, tier, project) = try (query.text("profile"), query.text("tier"), query.text("namespace"))
+            name = try query.text("profile")
+            tier = try query.text("tier")
+            project = try query.text("namespace")
             capabilities.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
         } catch {
             throw RPCError(.invalidRequest, error.shapeReason)

@@ -265,7 +265,9 @@ public final class NodeServer: Sendable {
         raftAddress: PeerAddress?,
         ready: (@Sendable (Int) -> Void)?
     ) -> [HTTPServer] {
-        let (tls, loops, bound) = (runtime.certificates, runtime.clientLoops, runtime.httpPort)
+        let tls = runtime.certificates
+        let loops = runtime.clientLoops
+        let bound = runtime.httpPort
         var options = options
         options.allowsLargeBody = { api.allowsLargeBody($0) }
         let local = configuration.personal.map { personal in

@@ -91,7 +91,8 @@ public final class MemoryOperations: Sendable {
         _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Untyped
     ) async throws(OperationError) -> Stamped<Untyped> {
         try caller.authorize(access)
-        let (stamp, now) = (try await barrier(caller.consistency, caller), now())
+        let stamp = try await barrier(caller.consistency, caller)
+        let now = now()
         return try await readUntyped(name, caller, after: stamp, isBrief: isBrief, isSmall: isSmall, reach: nil) {
             (reader) throws(StoreError) in
             try body(reader, now)

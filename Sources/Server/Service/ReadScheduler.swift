@@ -92,7 +92,8 @@ public final class ReadScheduler: @unchecked Sendable {
     /// - Parameter read: returns nil instead of blocking.
     /// - Returns: nil if the caller must use `run`.
     public func runInline<Value>(_ context: ReadContext, _ read: (ReadInterruption) throws -> Value?) throws -> Value? {
-        let (start, processorStart) = (ContinuousClock.now, Self.processorTime())
+        let start = ContinuousClock.now
+        let processorStart = Self.processorTime()
         let isAllowed = condition.withLock {
             guard !isStopping, let cost = queue.lastCost(of: context), cost <= Self.inlineCostMax / 2 else {
                 return false

@@ -52,7 +52,8 @@ struct ReadySubscribers: Sendable {
 extension Array where Element: Comparable {
     /// Returns the index of the first element that is at most `element`, in an array that is in descending order.
     func descendingPosition(of element: Element) -> Int {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if self[middle] > element { low = middle + 1 } else { high = middle }

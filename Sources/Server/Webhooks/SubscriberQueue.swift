@@ -152,7 +152,11 @@ struct SubscriberQueue: Sendable {
             if !isProbe { self.reason = reason }
             let isOver = probeState == .lastChance || (item.source == .outbox && tries >= Self.outboxAttemptsMax)
             if isOver, !isProbe {
-                defer { (tries, nextNanoseconds, probeState) = (0, 0, .none) }
+                defer {
+                    tries = 0
+                    nextNanoseconds = 0
+                    probeState = .none
+                }
                 remove(at: 0, refusedFor: self.reason)
                 return tries
             }

@@ -63,7 +63,8 @@ struct WebhookScheduler: Sendable {
 
     /// Discards all state except the attempts in flight, because the new leader's deliveries will make it stale.
     mutating func leadershipEnded() {
-        let (running, before) = (running, leadership)
+        let running = running
+        let before = leadership
         self = WebhookScheduler()
         self.running = running
         leadership = before + 1

@@ -51,7 +51,8 @@ extension ApplyContext {
     private func successors(
         of id: String, in namespace: String, without skipped: LinkKey?
     ) throws(StoreError) -> [String] {
-        var (ids, position) = ([id], 0)
+        var ids = [id]
+        var position = 0
         while position < ids.count {
             for link in try corrections(where: "target_id", is: ids[position], in: namespace) where link.key != skipped
             {

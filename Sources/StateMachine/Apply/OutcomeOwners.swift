@@ -27,7 +27,8 @@ struct OutcomeOwners {
     }
 
     mutating func resize(rowsMax: Int64, bytesMax: Int64) {
-        (rowsShare, bytesShare) = (rowsMax / 2, bytesMax / 2)
+        rowsShare = rowsMax / 2
+        bytesShare = bytesMax / 2
         overShare = Set(usage.filter { exceedsShare($0.value) }.keys)
     }
 

@@ -19,7 +19,8 @@ struct OutcomeLedger {
     private var bytesMax: Int64
 
     init(options: ApplyOptions) {
-        (rows, outcomeBytes) = (0, 0)
+        rows = 0
+        outcomeBytes = 0
         ttlNanoseconds = Timestamp.adding(seconds: options.outcomeTTLSeconds, to: 0)
         rowsMax = options.outcomeRowsMax
         bytesMax = options.outcomeBytesMax
@@ -48,7 +49,8 @@ struct OutcomeLedger {
     }
 
     mutating func resize(rowsMax: Int64, bytesMax: Int64) {
-        (self.rowsMax, self.bytesMax) = (rowsMax, bytesMax)
+        self.rowsMax = rowsMax
+        self.bytesMax = bytesMax
         owners.resize(rowsMax: rowsMax, bytesMax: bytesMax)
     }
 

@@ -162,8 +162,14 @@ public struct Credential: CommandBody {
 
     package init(from reader: inout ByteReader) throws(CodecError) {
         var tag = try reader.byte("credential")
-        if tag == 7 || tag == 8 { (isRequesterRegistered, tag) = (tag == 7, try reader.byte("credential")) }
-        if tag == 5 || tag == 6 { (isRegistered, tag) = (tag == 5, try reader.byte("credential")) }
+        if tag == 7 || tag == 8 {
+            isRequesterRegistered = tag == 7
+            tag = try reader.byte("credential")
+        }
+        if tag == 5 || tag == 6 {
+            isRegistered = tag == 5
+            tag = try reader.byte("credential")
+        }
         switch tag {
         case 0: kind = .keyless
         case 1: kind = .shared

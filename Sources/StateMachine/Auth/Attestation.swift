@@ -55,9 +55,8 @@ extension UpdateCommand {
     /// Attaches a signature. The command's encoding is fixed, so the signature travels in `metadata`, with a marker if
     /// the stored metadata should stay unchanged.
     public mutating func add(_ signature: MemorySignature) {
-        var (object, value) = (
-            metadata.flatMap(MetadataFields.object) ?? JSONObject(), signature.json.objectValue ?? JSONObject()
-        )
+        var object = metadata.flatMap(MetadataFields.object) ?? JSONObject()
+        var value = signature.json.objectValue ?? JSONObject()
         if metadata == nil { value[Self.keepsMetadataKey] = true }
         object[MetadataKey.signature] = .object(value)
         metadata = object.text

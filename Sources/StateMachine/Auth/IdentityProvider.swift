@@ -73,8 +73,12 @@ extension AccessKey {
     /// Makes this the key of a provider. Its hash covers all that was requested, so any change gives another id.
     public mutating func bind(to provider: IdentityProvider, ttlSeconds: Int64?) {
         var requested = AccessKey(kind: .provider, hash: [], agentID: agentID, grants: grants)
-        (requested.provider, requested.limits, requested.expiryNanoseconds) = (provider, limits, ttlSeconds ?? 0)
-        (kind, hash, self.provider) = (.provider, SHA256Digest.of(requested.encoded), provider)
+        requested.provider = provider
+        requested.limits = limits
+        requested.expiryNanoseconds = ttlSeconds ?? 0
+        kind = .provider
+        hash = SHA256Digest.of(requested.encoded)
+        self.provider = provider
     }
 }
 

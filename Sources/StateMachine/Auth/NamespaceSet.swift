@@ -35,7 +35,9 @@ public struct NamespaceSet: Hashable, Sendable {
     /// Returns the namespaces that are in both sets.
     package func intersection(_ other: NamespaceSet) -> NamespaceSet {
         var result = self
-        (result.patterns, result.names, result.roots) = ([], [], [])
+        result.patterns = []
+        result.names = []
+        result.roots = []
         for (own, limits) in [(self, other), (other, self)] {
             for (name, pattern) in zip(own.names, own.patterns) where limits.contains(name) {
                 // The set has a whole subtree if it has a name in it that no pattern can spell.

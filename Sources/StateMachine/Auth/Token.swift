@@ -73,7 +73,8 @@ extension Grant {
 
     private func covers(_ other: Grant) -> Bool {
         if pattern == Self.everywhere || other.pattern == Self.everywhere { return pattern == Self.everywhere }
-        let (outer, inner) = (ComposedText.of(root), ComposedText.of(other.root))
+        let outer = ComposedText.of(root)
+        let inner = ComposedText.of(other.root)
         if inner.hasSameBytes(as: outer) { return isSubtree || !other.isSubtree }
         return isSubtree && inner.utf8.starts(with: (outer + "/").utf8)
     }

@@ -6,7 +6,8 @@ public enum ActionVariant: CommandBody {
     case correction(of: String)
     case archiving(reason: String)
 
-    private static let (correctionKey, archivingKey) = ("supersedes", "archive_reason")
+    private static let correctionKey = "supersedes"
+    private static let archivingKey = "archive_reason"
     package static let isInPayloadSQL =
         "coalesce(member_text(payload, '$.\(correctionKey)'), member_text(payload, '$.\(archivingKey)')) NOT NULL"
 

@@ -44,7 +44,8 @@ extension Command {
 
 extension WriteRecordsCommand {
     /// All steps share one transaction, whose WAL must fit in the reserve.
-    private static let (rowsPerRange, reserveRowsMax) = (1_000, 3_000)
+    private static let rowsPerRange = 1_000
+    private static let reserveRowsMax = 3_000
 
     fileprivate var spaceUse: SpaceUse {
         var use = SpaceUse.frees

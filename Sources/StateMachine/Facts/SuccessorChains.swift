@@ -100,7 +100,8 @@ package struct SuccessorChains {
         var found: Successor?
         // A live successor, which counts unless a newer link leads to another.
         var fallback: Successor?
-        var (targets, position) = ([id], 0)
+        var targets = [id]
+        var position = 0
         while found == nil, position < targets.count {
             let target = targets[position]
             var next = try sources(live, of: target, in: namespace).first

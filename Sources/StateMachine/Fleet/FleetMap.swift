@@ -127,7 +127,8 @@ public struct FleetMap: Hashable, Sendable, Codable {
     }
 
     private func firstIndex(from prefix: some Collection<UInt8>) -> Int {
-        var (low, high) = (0, placements.count)
+        var low = 0
+        var high = placements.count
         while low < high {
             let middle = (low + high) / 2
             if placements[middle].subtree.prefix.utf8.lexicographicallyPrecedes(prefix) {
@@ -140,7 +141,8 @@ public struct FleetMap: Hashable, Sendable, Codable {
     }
 
     private static func precedes(_ left: Placement, _ right: Placement) -> Bool {
-        let (left, right) = (left.subtree, right.subtree)
+        let left = left.subtree
+        let right = right.subtree
         guard left.prefix.hasSameBytes(as: right.prefix) else {
             return left.prefix.utf8.lexicographicallyPrecedes(right.prefix.utf8)
         }
@@ -193,7 +195,8 @@ extension FleetMap: CommandBody {
     }
 
     package init(from reader: inout ByteReader) throws(CodecError) {
-        let (version, root) = (try reader.varint("map version"), try reader.shardName())
+        let version = try reader.varint("map version")
+        let root = try reader.shardName()
         let placements = try reader.bodies("placements", countMax: Self.placementsMax, as: Placement.self)
         guard zip(placements, placements.dropFirst()).allSatisfy({ Self.precedes($0, $1) }) else {
             throw reader.failure("placements: not in order")

@@ -63,8 +63,10 @@ enum SettingValue {
 
 extension Setting {
     func decoded() throws(CodecError) -> SettingValue {
-        var (names, body) = (ByteReader(key), ByteReader(value ?? []))
-        let (exists, text) = (value != nil, String(decoding: key, as: UTF8.self))
+        var names = ByteReader(key)
+        var body = ByteReader(value ?? [])
+        let exists = value != nil
+        let text = String(decoding: key, as: UTF8.self)
         switch kind {
         case .map: return .map(exists ? try FleetMap(from: &body) : nil)
         case .key: return .key(KeyID(number: try names.signed("key")), exists ? try AccessKey(from: &body) : nil)

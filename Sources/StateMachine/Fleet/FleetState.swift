@@ -82,7 +82,9 @@ public struct FleetState: Hashable, Sendable {
     /// move in it is over, and it may have rows that have moved away since.
     mutating func list(_ shard: Shard) {
         if shard.name == shardName, let former = ownShard, former.identity != shard.identity {
-            (move, hasStrayRows, lastStrayItem) = (nil, true, nil)
+            move = nil
+            hasStrayRows = true
+            lastStrayItem = nil
         }
         entries.removeAll { $0.name == shard.name }
         entries.insert(shard, at: entries.firstIndex { $0.number > shard.number } ?? entries.count)

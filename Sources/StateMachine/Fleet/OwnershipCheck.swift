@@ -5,11 +5,15 @@ extension FleetState {
     /// Returns the refusal of a footprint, or nil if this shard may apply it. Its ids are not considered.
     public func refusal(of footprint: Footprint) -> Outcome? {
         if footprint.changesSettings, !isRoot { return .refused(.elsewhere, detail: map.root) }
-        var (isAnyHere, other, frozen) = (false, String?.none, String?.none)
+        var isAnyHere = false
+        var other = String?.none
+        var frozen = String?.none
         for namespace in footprint.namespaces {
             switch ownership(of: namespace) {
             case .owned: isAnyHere = true
-            case .frozen: (isAnyHere, frozen) = (true, namespace)
+            case .frozen:
+                isAnyHere = true
+                frozen = namespace
             case .elsewhere(let shard): other = other ?? shard
             }
         }

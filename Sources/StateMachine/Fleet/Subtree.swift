@@ -82,7 +82,8 @@ extension Subtree: CommandBody {
 
     package init(from reader: inout ByteReader) throws(CodecError) {
         let prefix = try reader.text("subtree", max: Self.prefixBytesMax)
-        let (first, last) = (try reader.byte("first bucket"), try reader.byte("last bucket"))
+        let first = try reader.byte("first bucket")
+        let last = try reader.byte("last bucket")
         guard first <= last else { throw reader.failure("buckets: the first is above the last") }
         self.init(prefix: prefix, buckets: first...last)
     }

@@ -60,7 +60,11 @@ extension ApplyContext {
             (0..<Int32(Table.placedChanges.columns.count)).map(statement.value)
         }
         guard var values = found else { return }
-        let (other, detail, before, title, namespace) = (6, 7, 8, 9, 10)
+        let other = 6
+        let detail = 7
+        let before = 8
+        let title = 9
+        let namespace = 10
         if values[detail] == .text(Change.renamed) { try removeRequestTexts(precedingRename: number) }
         var bytes: Int64 = 0
         if case .integer(let length) = values[before] {

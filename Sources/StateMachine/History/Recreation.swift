@@ -44,7 +44,8 @@ extension ApplyContext {
         if let last = try newestState(of: store.id) {
             memory.createdAt = try revertedState(of: store.id)?.createdAt ?? last.createdAt
             memory.updatedAt = later(store.at, than: last.updatedAt)
-            (memory.accessCount, memory.lastAccessedAt) = (last.accessCount, last.lastAccessedAt)
+            memory.accessCount = last.accessCount
+            memory.lastAccessedAt = last.lastAccessedAt
             leavesArchive = try isInArchive(last)
         }
         let removal = try database.lastWrite(of: store.id)

@@ -64,9 +64,12 @@ extension ExternalModel {
         let columns = Table.externalModels.columns.joined(separator: ", ")
         return try database.rows("SELECT \(columns) FROM external_models ORDER BY tag", []) { row in
             var model = ExternalModel(endpoint: row.text(1), name: row.text(2))
-            (model.tag, model.answeredName) = (row.text(0), row.text(3))
-            (model.queryPrefix, model.documentPrefix) = (row.text(4), row.text(5))
-            (model.inputBytesMax, model.fingerprint) = (Int(row.int64(6)), VectorBytes.floats(row.bytes(7)))
+            model.tag = row.text(0)
+            model.answeredName = row.text(3)
+            model.queryPrefix = row.text(4)
+            model.documentPrefix = row.text(5)
+            model.inputBytesMax = Int(row.int64(6))
+            model.fingerprint = VectorBytes.floats(row.bytes(7))
             return model
         }
     }

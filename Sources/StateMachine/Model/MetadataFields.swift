@@ -9,7 +9,8 @@ package struct MetadataFields: Hashable {
 
     init(metadata: String) {
         if let author = Self.soleAuthor(metadata) {
-            (agentID, scope) = (author, "private")
+            agentID = author
+            scope = "private"
             return
         }
         let object = MetadataFields.object(metadata)

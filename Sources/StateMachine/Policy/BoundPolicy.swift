@@ -29,7 +29,10 @@ public struct BoundPolicy: Sendable {
 
     package init?(_ rule: SubtreeRule) {
         guard let policy = rule.policy else { return nil }
-        (name, rules, source, isInherited) = (rule.pattern, policy, .rule(author: rule.author), true)
+        name = rule.pattern
+        rules = policy
+        source = .rule(author: rule.author)
+        isInherited = true
     }
 
     var standard: Memory? { if case .standard(let memory) = source { memory } else { nil } }

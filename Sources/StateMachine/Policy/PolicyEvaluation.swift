@@ -46,7 +46,8 @@ extension ApplyContext {
         in namespace: String, _ decide: (BoundPolicy) throws(StoreError) -> PolicyDecision
     ) throws(StoreError) -> PolicyDecision {
         if let reason = denialReason(forWritingIn: namespace) { return .deny(reason) }
-        var (all, ruled) = (PolicyDecision.allow, PolicyDecision.allow)
+        var all = PolicyDecision.allow
+        var ruled = PolicyDecision.allow
         for policy in try policies(over: namespace) {
             let decision = try decide(policy)
             if entry.auth.isUndoing, try mayUndo(despite: decision, of: policy) { continue }

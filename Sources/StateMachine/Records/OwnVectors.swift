@@ -52,7 +52,9 @@ public struct OwnVectors: CommandBody, Codable {
     /// Returns the greatest cosine between one of these vectors and the first of `query`.
     package func cosine(to query: OwnVectors) -> Double {
         all.reduce(-1) { greatest, vector in
-            var (product, squares, querySquares) = (0.0, 0.0, 0.0)
+            var product = 0.0
+            var squares = 0.0
+            var querySquares = 0.0
             for (left, right) in zip(vector, query.all[0]) {
                 product += Double(left) * Double(right)
                 squares += Double(left) * Double(left)
@@ -122,7 +124,8 @@ extension Database {
 
 extension ApplyContext {
     func add(_ vectors: OwnVectors, of record: StoredRecord) throws(StoreError) {
-        let (version, dimension) = (Value.integer(record.version), Value.count(vectors.dimension))
+        let version = Value.integer(record.version)
+        let dimension = Value.count(vectors.dimension)
         let codes = vectors.all.flatMap { CosineCode($0).bytes }
         try insert(.recordVectors, [version, dimension, .blob(vectors.bytes)])
         try insert(.recordCodes, [version, .integer(record.spaceID), dimension, .blob(codes)])

@@ -25,7 +25,8 @@ public struct RecordSpace: CommandBody, Codable {
     public var labels: [String] {
         path.split(separator: 0).map { escaped in
             guard escaped.contains(1) else { return String(decoding: escaped, as: UTF8.self) }
-            var (rest, label) = (escaped, [UInt8]())
+            var rest = escaped
+            var label = [UInt8]()
             while let byte = rest.popFirst() { label.append(byte == 1 ? (rest.popFirst() ?? 1) &- 1 : byte) }
             return String(decoding: label, as: UTF8.self)
         }
@@ -34,7 +35,8 @@ public struct RecordSpace: CommandBody, Codable {
     /// The namespace that grants and watches are matched against. A slash within a label becomes a backslash, which no
     /// grant can contain, so that one label never counts as two.
     public var namespace: String {
-        let (slash, backslash) = (UInt8(ascii: "/"), UInt8(ascii: "\\"))
+        let slash = UInt8(ascii: "/")
+        let backslash = UInt8(ascii: "\\")
         let parts = labels.map { label in label.utf8.map { $0 == slash ? backslash : $0 } }
         return String(decoding: Array(parts.joined(separator: [slash])), as: UTF8.self)
     }
@@ -77,7 +79,8 @@ public struct RecordSelection: CommandBody, Codable {
 
     package var range: RecordRange {
         var range = RecordRange(space, isPrefix: isPrefix)
-        (range.keyFrom, range.keyBefore) = (keyFrom, keyBefore)
+        range.keyFrom = keyFrom
+        range.keyBefore = keyBefore
         return range
     }
 
@@ -125,14 +128,16 @@ package struct RecordRange: Hashable {
     package func contains(_ record: StoredRecord) -> Bool { contains(record.space, record.key) }
 
     func contains(_ space: RecordSpace, _ key: String) -> Bool {
-        let (path, key) = (space.path, key.utf8)
+        let path = space.path
+        let key = key.utf8
         return !path.lexicographicallyPrecedes(lower) && path.lexicographicallyPrecedes(upper)
             && !key.lexicographicallyPrecedes(keyFrom) && key.lexicographicallyPrecedes(keyBefore)
     }
 
     /// Returns what follows a record in key order: the rest of its space, and then the further spaces.
     package func parts(after space: RecordSpace, _ key: String, isDescending: Bool) -> [RecordRange] {
-        var (same, further) = (self, self)
+        var same = self
+        var further = self
         same.lower = greater(lower, space.path)
         same.upper = lesser(upper, space.path + [0])
         if isDescending {

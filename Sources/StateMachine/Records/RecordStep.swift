@@ -189,7 +189,9 @@ extension StoredRecord: CommandBody {
     }
 
     package init(from reader: inout ByteReader) throws(CodecError) {
-        let (space, key, content) = try (reader.space(), reader.key(), RecordContent(from: &reader))
+        let space = try reader.space()
+        let key = try reader.key()
+        let content = try RecordContent(from: &reader)
         self.init(space, key, content, version: try reader.signed("version"), at: 0)
         spaceID = try reader.signed("space id")
         createdNanoseconds = try reader.signed("created")

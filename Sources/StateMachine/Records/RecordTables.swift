@@ -81,7 +81,10 @@ public struct RecordTotals: Hashable, Sendable {
         guard database.has(.records),
             let stored = try database.row("SELECT * FROM record_totals", [], { row in (1...4).map(row.int64) })
         else { return }
-        (version, appended, records, bytes) = (stored[0], stored[1], stored[2], stored[3])
+        version = stored[0]
+        appended = stored[1]
+        records = stored[2]
+        bytes = stored[3]
     }
 
     var values: [Value] { [1, version, appended, records, bytes].map { .integer($0) } }

@@ -112,7 +112,9 @@ package struct RecordWriter {
     mutating func removeAll(
         in range: RecordRange, through version: Int64 = .max, costMax: Int
     ) throws(StoreError) -> StoredRecord? {
-        var (found, cost, next) = ([StoredRecord](), 0, StoredRecord?.none)
+        var found = [StoredRecord]()
+        var cost = 0
+        var next = StoredRecord?.none
         try context.database.scanRecords(in: range, at: context.entry.time) { record, _ throws(StoreError) in
             guard record.version <= version else { return true }
             if cost < costMax { found.append(record) } else { next = record }

@@ -118,7 +118,10 @@ struct JSONText {
             if code & 0xfc00 == 0xd800, self[offset] == Self.backslash {
                 var after = offset
                 let low = escape(at: &after)
-                if low & 0xfc00 == 0xdc00 { (code, offset) = (0x10000 + (code & 0x3ff) << 10 + low & 0x3ff, after) }
+                if low & 0xfc00 == 0xdc00 {
+                    code = 0x10000 + (code & 0x3ff) << 10 + low & 0x3ff
+                    offset = after
+                }
             }
             if let encoded = Unicode.Scalar(code).flatMap(UTF8.encode) {
                 decoded.append(contentsOf: encoded)

@@ -58,7 +58,8 @@ extension String {
     /// Compares UTF-8 bytes, as SQLite does. Swift's `==` also treats canonically equivalent strings as equal.
     package func hasSameBytes(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
-        var (own, other) = (self, other)
+        var own = self
+        var other = other
         return own.withUTF8 { own in
             other.withUTF8 { other in
                 guard let left = own.baseAddress, let right = other.baseAddress else { return true }

@@ -23,7 +23,9 @@ package struct Table: Sendable {
     ) {
         self.number = number
         self.name = name
-        (self.move, self.export, self.erase) = (move, export, erase)
+        self.move = move
+        self.export = export
+        self.erase = erase
         columns = key + others
         keyCount = key.count
         let placeholders = (1...columns.count).map { "?\($0)" }

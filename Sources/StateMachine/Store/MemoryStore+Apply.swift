@@ -31,7 +31,8 @@ extension MemoryStore {
                 if !writer.isInTransaction { try mergeAfterMassRemoval(writer) }
                 let context = writer.context
                 let canStayOpen = isLight && (writer.isInTransaction || (hasAmpleDiskSpace && !isShortOfSpace(writer)))
-                let (statistics, previous) = (index.statistics, context.meta.applied.index)
+                let statistics = index.statistics
+                let previous = context.meta.applied.index
                 context.textEdits = statistics.beginBatch()
                 context.titleChanges = []
                 context.written = WrittenNamespaces()

@@ -30,7 +30,9 @@ package struct CosineCode {
             let difference = Double(component) - (Double(byte) - 128) / Double(scale)
             squares += difference * difference
         }
-        (self.code, step, error) = (code, 1 / scale, Float(squares.squareRoot()))
+        self.code = code
+        step = 1 / scale
+        error = Float(squares.squareRoot())
         signed = [Int8](repeating: 0, count: code.count)
         signedSum = VectorKernels.best.queryOfCode(code, code.count, &signed)
     }

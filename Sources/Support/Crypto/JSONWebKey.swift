@@ -41,18 +41,22 @@ public struct JSONWebKey: Hashable, Sendable {
         else { return nil }
         switch (key["kty"]?.stringValue, key["crv"]?.stringValue) {
         case ("RSA", _):
-            let (modulus, exponent) = (octets("n").drop { $0 == 0 }, octets("e").drop { $0 == 0 })
+            let modulus = octets("n").drop { $0 == 0 }
+            let exponent = octets("e").drop { $0 == 0 }
             let bits = 8 * modulus.count - (modulus.first?.leadingZeroBitCount ?? 0)
             guard (2_048...16_384).contains(bits), (1...8).contains(exponent.count), exponent != [1] else { return nil }
-            (algorithm, bytes) = (.rsa, DER.publicKey(DER.integers(modulus, exponent), of: DER.rsaEncryption))
+            algorithm = .rsa
+            bytes = DER.publicKey(DER.integers(modulus, exponent), of: DER.rsaEncryption)
         case ("EC", "P-256"):
             let point = [octets("x"), octets("y")]
             guard point.allSatisfy({ (1...Self.coordinateBytes).contains($0.count) }) else { return nil }
             // Some providers drop the leading zeros of a coordinate.
             let padded: [UInt8] = point.flatMap { [UInt8](repeating: 0, count: Self.coordinateBytes - $0.count) + $0 }
-            (algorithm, bytes) = (.ecdsa, DER.publicKey([DER.uncompressedPoint] + padded, of: DER.curveP256))
+            algorithm = .ecdsa
+            bytes = DER.publicKey([DER.uncompressedPoint] + padded, of: DER.curveP256)
         case ("OKP", "Ed25519") where Ed25519.isAcceptable(publicKey: octets("x")):
-            (algorithm, bytes) = (.eddsa, octets("x"))
+            algorithm = .eddsa
+            bytes = octets("x")
         default: return nil
         }
         if let named = member("alg"), Algorithm(named) != algorithm { return nil }

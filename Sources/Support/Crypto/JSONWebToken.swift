@@ -75,8 +75,10 @@ public struct JSONWebToken: Sendable {
 
 /// Base64 with the alphabet for URLs and without padding (RFC 4648, section 5).
 enum Base64URL {
-    private static let (plus, minus) = (UInt8(ascii: "+"), UInt8(ascii: "-"))
-    private static let (slash, underscore) = (UInt8(ascii: "/"), UInt8(ascii: "_"))
+    private static let plus = UInt8(ascii: "+")
+    private static let minus = UInt8(ascii: "-")
+    private static let slash = UInt8(ascii: "/")
+    private static let underscore = UInt8(ascii: "_")
     private static let padding = UInt8(ascii: "=")
 
     static func encode(_ bytes: [UInt8]) -> [UInt8] {

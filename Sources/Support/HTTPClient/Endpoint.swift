@@ -61,10 +61,12 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         var trust = trust
         var defaultPort: Substring?
         if rest.lowercased().hasPrefix("https://") {
-            (trust, defaultPort) = (trust ?? .system, "443")
+            trust = trust ?? .system
+            defaultPort = "443"
             rest = rest.dropFirst("https://".count)
         } else if rest.lowercased().hasPrefix("http://") {
-            (trust, defaultPort) = (nil, "80")
+            trust = nil
+            defaultPort = "80"
             rest = rest.dropFirst("http://".count)
         } else if rest.contains("://") {
             throw EndpointError(

@@ -79,7 +79,8 @@ package struct ModelAPIKey: Sendable, CustomStringConvertible {
     /// Reads the key from the environment variable, or else from the file that `VARIABLE_FILE` names.
     /// - Returns: nil if neither variable is set.
     package init?(variable: String, in environment: [String: String]) throws(ModelAPIError) {
-        var (text, source) = (environment[variable, default: ""], variable)
+        var text = environment[variable, default: ""]
+        var source = variable
         if text.isEmpty {
             guard let path = environment[variable + "_FILE"], !path.isEmpty else { return nil }
             source = "the file in \(variable)_FILE"

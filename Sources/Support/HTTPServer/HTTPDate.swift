@@ -8,7 +8,10 @@ struct HTTPDateCache {
     /// Returns the complete header line, including CRLF.
     mutating func line() -> String {
         let now = time(nil)
-        if second != now { (second, cached) = (now, "Date: \(Self.text(secondsSinceEpoch: now))\r\n") }
+        if second != now {
+            second = now
+            cached = "Date: \(Self.text(secondsSinceEpoch: now))\r\n"
+        }
         return cached
     }
 

@@ -67,7 +67,8 @@ struct ResponseFraming {
 
     /// Writes one header field. Control characters become spaces, which prevents header injection.
     private static func write(_ name: String, _ value: String, to bytes: inout ByteBuffer) {
-        var (name, value) = (name, value)
+        var name = name
+        var value = value
         bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: name.utf8.count + value.utf8.count + 4) { buffer in
             var count = 0
             func put(_ byte: UInt8) {

@@ -223,7 +223,9 @@ final class ServerConnection: ChannelDuplexHandler {
     private func dispatch() {
         guard let loop = context?.eventLoop else { return }
         output = .working
-        let (request, handler, connection) = (request, set.handler, NIOLoopBound(self, eventLoop: loop))
+        let request = request
+        let handler = set.handler
+        let connection = NIOLoopBound(self, eventLoop: loop)
         self.request.body = []
         // Parsing a large body takes milliseconds, so it runs off the event loop to avoid delaying other connections.
         let executor = request.body.count > Self.smallBytesMax ? nil : set.executor

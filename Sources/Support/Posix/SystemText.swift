@@ -23,7 +23,8 @@ public enum SystemText {
 
     /// Returns how far local time is ahead of UTC at this moment.
     public static func utcOffsetMinutes() -> Int {
-        var (now, local) = (time(nil), tm())
+        var now = time(nil)
+        var local = tm()
         // `localtime_r` alone would not notice that the time zone has changed.
         tzset()
         localtime_r(&now, &local)

@@ -67,7 +67,9 @@ struct TimestampScanner {
     /// Reads `2026-12-21`, `2026/12/21` or `20261221`, and an optional `T` with a time.
     private mutating func takeNumberedDate() -> Bool {
         if digitsAhead == 8 {
-            (year, month, day) = (number(4), number(2), number(2))
+            year = number(4)
+            month = number(2)
+            day = number(2)
         } else {
             guard digitsAhead == 4 else { return false }
             year = number(4)
@@ -115,7 +117,10 @@ struct TimestampScanner {
         case "am", "pm": return takeMeridiem(isAfternoon: name == "pm")
         case "z", "utc", "gmt":
             // In `+0000 UTC` the offset is already set.
-            if offsetSeconds == nil { (offsetSeconds, hasOffsetName) = (0, true) }
+            if offsetSeconds == nil {
+                offsetSeconds = 0
+                hasOffsetName = true
+            }
             return true
         default: break
         }

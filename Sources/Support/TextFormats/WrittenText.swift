@@ -74,7 +74,10 @@ public enum WrittenText {
                 return found
             }
             found.column += 1
-            if scalar == "\n" { (found.line, found.column) = (found.line + 1, 1) }
+            if scalar == "\n" {
+                found.line = found.line + 1
+                found.column = 1
+            }
         }
         return nil
     }

@@ -111,7 +111,8 @@ public final class FleetBackup: Sendable {
 
     /// Polls until `running` names no move. The wait begins again whenever that move has copied more.
     private func waitForMove(on name: String, running: () async throws -> Int?) async throws {
-        var (copied, deadline) = (0, ContinuousClock.now + patience)
+        var copied = 0
+        var deadline = ContinuousClock.now + patience
         while let number = try await running() {
             if .now >= deadline {
                 // A restored root may not know the move, which then makes no progress either.
@@ -119,7 +120,8 @@ public final class FleetBackup: Sendable {
                 guard let items = move.flatMap({ FleetMove($0).copiedItems }), items > copied else {
                     throw ToolError("\(name) has not completed move \(number); see `mneme fleet status`, and try again")
                 }
-                (copied, deadline) = (items, .now + patience)
+                copied = items
+                deadline = .now + patience
             }
             progress.show("waiting for \(name) to complete move \(number)")
             try await Task.sleep(for: Self.pollPause)

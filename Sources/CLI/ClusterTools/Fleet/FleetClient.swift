@@ -106,7 +106,8 @@ public struct FleetClient: Sendable {
     public func follow(
         _ move: FleetMove, until deadline: ContinuousClock.Instant? = nil, observe: (FleetMove) -> Void = { _ in }
     ) async throws(ClientError) -> FleetMove {
-        var (move, pause) = (move, Self.pollPauses.lowerBound)
+        var move = move
+        var pause = Self.pollPauses.lowerBound
         while move.state == .running, deadline.map({ .now < $0 }) ?? true {
             observe(move)
             try await Self.pause(for: pause)

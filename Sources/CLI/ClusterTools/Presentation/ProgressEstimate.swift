@@ -66,7 +66,10 @@ public struct ProgressEstimate: Sendable {
     public static func text(bytes: Int) -> String {
         var value = Double(bytes)
         var units = ["B", "KiB", "MiB", "GiB", "TiB"][...]
-        while value >= 1_000, units.count > 1 { (value, units) = (value / 1_024, units.dropFirst()) }
+        while value >= 1_000, units.count > 1 {
+            value = value / 1_024
+            units = units.dropFirst()
+        }
         let decimals = value < 10 && units.startIndex > 0 ? 1 : 0
         return "\(Console.fixed(value, decimals: decimals)) \(units[units.startIndex])"
     }

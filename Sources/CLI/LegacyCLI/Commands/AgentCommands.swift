@@ -12,7 +12,8 @@ enum AgentCommands {
 
     private static let listAgents = Subcommand("list", "List the registered agents") { call in
         let store = try await call.store()
-        var (rows, hasMore) = ([JSONValue](), true)
+        var rows = [JSONValue]()
+        var hasMore = true
         while hasMore {
             let page = try await store.get("/api/v1/agents", [("offset", rows.isEmpty ? nil : "\(rows.count)")])
             rows += page.rows("agents")
@@ -41,7 +42,9 @@ enum AgentCommands {
             .option("capabilities", help: "Comma-separated capabilities"),
         ]
     ) { call in
-        let (id, type, capabilities) = (call.text("agent-id"), call.text("agent-type"), call.list("capabilities") ?? [])
+        let id = call.text("agent-id")
+        let type = call.text("agent-type")
+        let capabilities = call.list("capabilities") ?? []
         let result = try await call.store().send(
             "POST", "/api/v1/agents",
             ["agent_id": .string(id), "agent_type": .string(type), "capabilities": .strings(capabilities)])

@@ -32,7 +32,8 @@ enum BackupCommands {
         while flock(lock, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(20)) }
         let name = "\(prefix)\(Now.stamp).db"
         let createdAt = Now.text
-        let (path, draft) = (joined(directory, name), joined(directory, ".\(prefix)draft"))
+        let path = joined(directory, name)
+        let draft = joined(directory, ".\(prefix)draft")
         guard !Files.exists(path) else {
             throw ToolError("refusing to overwrite existing snapshot \(path); run this again in a second")
         }

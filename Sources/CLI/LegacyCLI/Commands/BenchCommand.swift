@@ -22,8 +22,10 @@ enum BenchCommand {
             .option("history", nil, .path, help: "Append the results to this file as a line of JSON"),
         ]
     ) { call in
-        let (iterations, warmup) = (call.count("iterations").clamped(1...100_000), min(call.count("warmup"), 10_000))
-        let (earlier, threshold) = (try call["baseline"].map(baseline), try call.number("regression-threshold") ?? 0)
+        let iterations = call.count("iterations").clamped(1...100_000)
+        let warmup = min(call.count("warmup"), 10_000)
+        let earlier = try call["baseline"].map(baseline)
+        let threshold = try call.number("regression-threshold") ?? 0
         let results = try await Scratch.run { directory in
             let node = call.host.personal.sibling(in: PersonalDirectory(path: directory))
             try NodeSettings.scratch.write(into: node.directory)

@@ -172,7 +172,8 @@ enum LifecycleCommands {
 
     /// Archives the matching memories explicitly, for a node that would delete them because `archive_on_gc` is off.
     private static func archive(_ conditions: JSONValue, in store: StoreClient) async throws -> Int {
-        let (namespace, tier) = (conditions["namespace"]?.stringValue, conditions["tier"]?.stringValue)
+        let namespace = conditions["namespace"]?.stringValue
+        let tier = conditions["tier"]?.stringValue
         var count = 0
         while true {
             let rows: [JSONValue]

@@ -34,7 +34,8 @@ enum MemoryCommands {
             .adding("ttl_secs", call.integer("ttl-secs").map { .count($0) })
         let store = try await call.collectedStore()
         let receipt = try await store.send("POST", "/api/v1/memories", body)
-        let (id, namespace) = (receipt.string("id"), receipt.string("namespace"))
+        let id = receipt.string("id")
+        let namespace = receipt.string("namespace")
         guard receipt["pending_id"] == nil else {
             return call.report(
                 receipt, or: "store queued for approval: pending_id=\(receipt.string("pending_id")) ns=\(namespace)")

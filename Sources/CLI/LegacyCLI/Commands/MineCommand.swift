@@ -54,8 +54,10 @@ enum MineCommand {
 
 extension MineSummary {
     fileprivate func print(tier: String, _ call: Invocation) {
-        let (namespace, isLegacy) = (namespaces.joined(separator: ", "), call.host.isCalledAsAIMemory)
-        let (imported, longEnough) = (created + updated + unchanged, conversations - skipped[.tooShort, default: 0])
+        let namespace = namespaces.joined(separator: ", ")
+        let isLegacy = call.host.isCalledAsAIMemory
+        let imported = created + updated + unchanged
+        let longEnough = conversations - skipped[.tooShort, default: 0]
         // v0.6.3 does not count short conversations as skipped.
         let skippedCount = skipped.values.reduce(0, +) - (isLegacy ? skipped[.tooShort, default: 0] : 0)
         var json = document.adding("namespace", .string(namespace)).adding("tier", .string(tier))

@@ -65,7 +65,8 @@ enum QueryCommands {
             .tier, .limit(20), author, asAgent,
         ]
     ) { call in
-        let (store, words) = (try await call.store(), call.text("query"))
+        let store = try await call.store()
+        let words = call.text("query")
         let rows = try await call.limited { wanted in
             let query =
                 conditions(call) + [

@@ -114,8 +114,10 @@ enum ServerCommands {
         options.agentID = call.namedAgent ?? options.agentID
         options.interval = .seconds(call.count("interval").clamped(1...31_536_000))
         options.batchSize = call.count("batch-size").clamped(1...1_000_000)
-        (options.certificateFile, options.keyFile) = (call["client-cert"], call["client-key"])
-        (options.caFile, options.verifiesServers) = (call["ca-cert"], !call.flag("insecure-skip-server-verify"))
+        options.certificateFile = call["client-cert"]
+        options.keyFile = call["client-key"]
+        options.caFile = call["ca-cert"]
+        options.verifiesServers = !call.flag("insecure-skip-server-verify")
         let daemon = try SyncDaemon(options) { call.print("sync-daemon: \($0)") }
         let restarter = Task { try await keep(store) }
         defer { restarter.cancel() }

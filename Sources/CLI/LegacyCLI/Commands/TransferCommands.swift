@@ -81,8 +81,10 @@ enum TransferCommands {
             .trustSource, .dryRun,
         ]
     ) { call in
-        let (direction, isDryRun) = (try FileSync.Direction(parsing: call.text("direction")), call.flag("dry-run"))
-        let (store, remote) = (try await call.store(), try call.database(at: call.text("remote-db")))
+        let direction = try FileSync.Direction(parsing: call.text("direction"))
+        let isDryRun = call.flag("dry-run")
+        let store = try await call.store()
+        let remote = try call.database(at: call.text("remote-db"))
         let isOwnFile = try call.usesDatabase && call.database().path == remote.path
         let sync = FileSync(
             endpoints: store.endpoints, options: store.options, agentID: call.flag("trust-source") ? nil : store.agentID
@@ -105,9 +107,9 @@ enum TransferCommands {
         _ sync: FileSync, _ store: StoreClient, with other: StoreClient, _ direction: FileSync.Direction, isDryRun: Bool
     ) async throws -> FileSyncReport {
         try await Scratch.run { directory in
-            let (ours, theirs, updatesOther) = (
-                directory + "/ours.db", directory + "/theirs.db", direction != .pull && !isDryRun
-            )
+            let ours = directory + "/ours.db"
+            let theirs = directory + "/theirs.db"
+            let updatesOther = direction != .pull && !isDryRun
             if updatesOther { try await store.writeSnapshot(to: ours) }
             try await other.writeSnapshot(to: theirs)
             var report = try await sync.run(path: theirs, direction, isDryRun: isDryRun)

@@ -43,7 +43,8 @@ struct Curator: Sendable {
         let eligible = rows.indices.filter {
             isLong(rows[$0]) && rows[$0]["metadata"]?.rows("auto_tags").isEmpty != false
         }
-        (report.scanned, report.eligible) = (scanned.count, eligible.count)
+        report.scanned = scanned.count
+        report.eligible = eligible.count
         guard let model else {
             report.errors.append("no LLM client configured")
             return report.completed()
@@ -139,7 +140,8 @@ struct Curator: Sendable {
         }
         for row in rows where !gone.contains(row.string("id")) {
             try Task.checkCancellation()
-            let (id, priority) = (row.string("id"), Self.priority(of: row))
+            let id = row.string("id")
+            let priority = Self.priority(of: row)
             do {
                 if superseded.contains(id) {
                     if !isDryRun { try await log.forget(try await current(row)) }
@@ -192,7 +194,8 @@ struct Curator: Sendable {
         func days(since key: String) -> Int64? {
             Timestamp.instant(row.string(key)).map { (Now.seconds - $0.seconds) / daySeconds }
         }
-        let (priority, accesses) = (row.integer("priority"), row.integer("access_count"))
+        let priority = row.integer("priority")
+        let accesses = row.integer("access_count")
         if accesses >= 10, let days = days(since: "last_accessed_at"), days <= 7 { return min(10, priority + 1) }
         if accesses == 0, let days = days(since: "created_at"), days >= 30 { return max(1, priority - 1) }
         return priority
@@ -203,7 +206,8 @@ struct CuratorReport: Sendable {
     let isDryRun: Bool
     let startedAt = Now.text
     private let start = ContinuousClock.now
-    private var (completedAt, milliseconds) = ("", Int64(0))
+    private var completedAt = ""
+    private var milliseconds = Int64(0)
     var scanned = 0
     var eligible = 0
     var tagged = 0
@@ -222,7 +226,8 @@ struct CuratorReport: Sendable {
 
     func completed() -> CuratorReport {
         var report = self
-        (report.completedAt, report.milliseconds) = (Now.text, (ContinuousClock.now - start).milliseconds)
+        report.completedAt = Now.text
+        report.milliseconds = (ContinuousClock.now - start).milliseconds
         report.errors += passErrors
         return report
     }

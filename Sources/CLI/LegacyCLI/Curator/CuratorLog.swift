@@ -44,7 +44,8 @@ struct CuratorLog {
 
     func record(_ report: CuratorReport) async throws {
         var report = report
-        (report.errors, report.passErrors) = (Array(report.errors.prefix(20)), Array(report.passErrors.prefix(20)))
+        report.errors = Array(report.errors.prefix(20))
+        report.passErrors = Array(report.passErrors.prefix(20))
         try await write("curator cycle", report.pretty, in: "_curator/reports", tier: "mid", tags: ["_report"])
     }
 

@@ -201,7 +201,8 @@ extension Database {
             let text = String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self)
             let lines = text.split(separator: "\n").map(String.init)
             guard lines.count == 2 else { return nil }
-            (stamp, digest) = (lines[0], lines[1])
+            stamp = lines[0]
+            digest = lines[1]
         }
     }
 

@@ -20,7 +20,8 @@ public struct HookContext: Sendable {
 
     public init(_ destination: Destination, options: ClientOptions, project: String, session: HookSession) {
         var capabilities = ServerCapabilities()
-        (capabilities.profile, capabilities.project) = (.agent, project)
+        capabilities.profile = .agent
+        capabilities.project = project
         link = NodeLink(destination, options: options, capabilities: capabilities, waitsForRestarts: false)
         agentID = AgentIdentity(named: options.agentID).agentID
         self.session = session

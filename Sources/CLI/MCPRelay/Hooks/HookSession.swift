@@ -39,7 +39,8 @@ public struct HookSession: Sendable {
     /// returned all the same.
     func takeNew(_ items: [String], key: (String) -> String) -> [String] {
         guard let name, !items.isEmpty else { return items }
-        let (path, now) = ("\(folder)/\(name)", time(nil))
+        let path = "\(folder)/\(name)"
+        let now = time(nil)
         let oldest = now - (client == .gemini ? Self.geminiSeconds : Self.lifetimeSeconds)
         let lines = String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self)
             .split(separator: "\n").map { $0.split(separator: " ", maxSplits: 1) }

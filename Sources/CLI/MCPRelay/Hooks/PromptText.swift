@@ -8,7 +8,9 @@ enum PromptText {
     /// Of each run of pasted lines, the first and the last stay, because they usually name the command or the error.
     static func withoutPastes(_ prompt: String) -> String {
         guard prompt.utf8.count > shortBytesMax else { return prompt }
-        var (kept, pasted, isFenced) = ([String](), [ArraySlice<UInt8>](), false)
+        var kept = [String]()
+        var pasted = [ArraySlice<UInt8>]()
+        var isFenced = false
         func endPaste() {
             kept += (pasted.prefix(1) + pasted.dropFirst().suffix(1)).map { ends(of: $0, bytesMax: pastedLineBytesMax) }
             pasted = []

@@ -8,14 +8,16 @@ public enum AgentClient: String, CaseIterable, Sendable {
     /// Returns the user-wide files that list MCP servers. The first is the one that the client reads; VS Code has a
     /// second if it runs both on this machine and remotely.
     public func paths(_ environment: [String: String]) -> [String] {
-        let (named, home) = (environment.filter { !$0.value.isEmpty }, PersonalDirectory.home(environment))
+        let named = environment.filter { !$0.value.isEmpty }
+        let home = PersonalDirectory.home(environment)
         switch self {
         case .claude: return [(named["CLAUDE_CONFIG_DIR"] ?? home) + "/.claude.json"]
         case .codex: return [(named["CODEX_HOME"] ?? home + "/.codex") + "/config.toml"]
         case .cursor: return [home + "/.cursor/mcp.json"]
         case .gemini: return [(named["GEMINI_CLI_HOME"] ?? home) + "/.gemini/settings.json"]
         case .vscode:
-            let (local, server) = ((named["XDG_CONFIG_HOME"] ?? home + "/.config") + "/Code", home + "/.vscode-server")
+            let local = (named["XDG_CONFIG_HOME"] ?? home + "/.config") + "/Code"
+            let server = home + "/.vscode-server"
             let paths = [local + "/User/mcp.json", server + "/data/User/mcp.json"]
             guard access(server, F_OK) == 0 else { return [paths[0]] }
             guard access(local, F_OK) == 0 else { return [paths[1]] }
@@ -26,7 +28,8 @@ public enum AgentClient: String, CaseIterable, Sendable {
 
     /// Returns the user-wide file that lists hooks, or nil if Mneme has no hooks for this client.
     public func hooksPath(_ environment: [String: String]) -> String? {
-        let (named, home) = (environment.filter { !$0.value.isEmpty }, PersonalDirectory.home(environment))
+        let named = environment.filter { !$0.value.isEmpty }
+        let home = PersonalDirectory.home(environment)
         switch self {
         case .claude: return (named["CLAUDE_CONFIG_DIR"] ?? home + "/.claude") + "/settings.json"
         case .codex: return (named["CODEX_HOME"] ?? home + "/.codex") + "/hooks.json"

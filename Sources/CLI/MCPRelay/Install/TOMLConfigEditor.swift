@@ -20,9 +20,11 @@ struct TOMLConfigEditor {
     func entry() throws(ToolError) -> JSONValue? {
         let (_, offset, existing) = try split()
         guard offset != nil else { return nil }
-        var (entry, variables) = (JSONObject(), JSONObject())
+        var entry = JSONObject()
+        var variables = JSONObject()
         for statement in existing.settings {
-            let (name, values) = (Self.name(in: statement), try strings(in: statement))
+            let name = Self.name(in: statement)
+            let values = try strings(in: statement)
             entry[name] = name == "args" || name == "env_vars" ? .array(values) : values.first
             if name == "enabled" {
                 entry[name] = .bool(statement.prefix { $0 != UInt8(ascii: "#") }.contains("true".utf8))
@@ -171,7 +173,8 @@ struct TOMLConfigEditor {
     /// Returns the key or table name of a statement, or an empty string for a comment. A part keeps its quotes only if
     /// it needs them, so `"mneme"` is `mneme`, but `"mneme.work"` is not `mneme.work`.
     private static func name(in statement: ArraySlice<UInt8>) -> String {
-        var (name, rest) = ([UInt8](), statement)
+        var name = [UInt8]()
+        var rest = statement
         while let byte = rest.popFirst(), !"=#".utf8.contains(byte) {
             if "\"'".utf8.contains(byte) {
                 var part = [UInt8]()

@@ -62,7 +62,9 @@ package struct DeliveryLog {
         guard let start = Timestamp.instant(header) else {
             throw ToolError("\(Self.path) is damaged; remove it, and capture goes on with the next turn")
         }
-        (self.start, self.conversation, self.destination) = (start, conversation, destination)
+        self.start = start
+        self.conversation = conversation
+        self.destination = destination
         marks = Set(lines)
         for message in conversation.messages { prefixes.append(((prefixes.last ?? "") + message.text).fingerprint) }
     }

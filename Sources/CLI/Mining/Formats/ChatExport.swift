@@ -87,7 +87,8 @@ extension Conversation {
         let parents = Set((tree.objectValue?.members ?? []).compactMap { $0.value["parent"]?.stringValue })
         guard !parents.isEmpty else { return byTime }
         var next = tree[leaf] == nil ? byTime.last { !parents.contains($0) } ?? byTime.last : leaf
-        var (path, visited) = ([String](), Set<String>())
+        var path = [String]()
+        var visited = Set<String>()
         while let id = next, visited.insert(id).inserted {
             path.append(id)
             next = tree[id]?["parent"]?.stringValue

@@ -25,7 +25,8 @@ struct SessionTree {
         guard let id = record["uuid"]?.stringValue, indexByID[id] == nil, record["parentUuid"] != nil,
             record["isSidechain"] != true
         else { return nil }
-        let (index, parentID) = (nodes.count, record.firstString("parentUuid", "logicalParentUuid"))
+        let index = nodes.count
+        let parentID = record.firstString("parentUuid", "logicalParentUuid")
         let parent = indexByID[parentID]
         if parent == nil, !parentID.isEmpty { lacksParent = true }
         let above = parent.map { nodes[$0].position } ?? record.string("sessionId") + " " + parentID

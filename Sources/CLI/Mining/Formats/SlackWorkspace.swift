@@ -21,7 +21,8 @@ struct SlackWorkspace {
 
     /// Adds a record from one of `lists`. Users must be added first.
     mutating func add(_ record: JSONValue, from list: String) {
-        let (id, name) = (record.string("id"), record.string("name"))
+        let id = record.string("id")
+        let name = record.string("name")
         if list.hasSuffix("users.json") {
             names[id] = [record.string("real_name"), Self.name(inProfile: record["profile"]), name].first {
                 !$0.isEmpty
@@ -37,7 +38,8 @@ struct SlackWorkspace {
     func conversation(_ posts: [JSONValue], channel folder: String, day: String) -> Conversation {
         let channel = channels[folder] ?? (id: folder, title: "#" + folder)
         var conversation = Conversation(.slack)
-        (conversation.id, conversation.name) = ("\(channel.id)/\(day)", "\(channel.title) \(day)")
+        conversation.id = "\(channel.id)/\(day)"
+        conversation.name = "\(channel.title) \(day)"
         for post in posts {
             // The record of an edit holds the message in a field.
             let post = post["message"]?.objectValue == nil ? post : post["message"] ?? post
@@ -109,7 +111,8 @@ struct SlackWorkspace {
     private func shown(_ reference: String) -> String? {
         let fields = reference.split(separator: "|", maxSplits: 1).map(String.init)
         guard let target = fields.first, !target.contains(" ") else { return nil }
-        let (label, id) = (fields.dropFirst().first, String(target.dropFirst()))
+        let label = fields.dropFirst().first
+        let id = String(target.dropFirst())
         switch target.first {
         case "@", "#": return target.prefix(1) + (names[id] ?? label ?? id)
         case "!": return label ?? "@" + id

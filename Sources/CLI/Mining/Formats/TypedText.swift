@@ -45,7 +45,8 @@ public enum TypedText {
 
     /// Removes the known elements that begin a line.
     private static func withoutInsertedElements(_ text: Bytes) -> Bytes {
-        var (kept, rest) = (Bytes(), text)
+        var kept = Bytes()
+        var rest = text
         while !rest.isEmpty {
             if rest.first == UInt8(ascii: "<"), insertedElements.contains(where: { rest.starts(with: $0.utf8) }) {
                 guard let end = element(rest)?.end else { break }

@@ -24,7 +24,8 @@ struct UserReplies {
             if block["is_error"] == true, Self.rejections.contains(where: text.hasPrefix) {
                 return Self.words(in: text, after: Self.reasonLeads)
             }
-            let (tool, result) = (tools[block.string("tool_use_id")], record["toolUseResult"])
+            let tool = tools[block.string("tool_use_id")]
+            let result = record["toolUseResult"]
             guard tool == nil || tool == "AskUserQuestion" else { return [] }
             guard let answers = result?["answers"]?.objectValue?.members else {
                 return text.hasPrefix(Self.answerLead) ? Self.words(in: text, after: [":"]) : []

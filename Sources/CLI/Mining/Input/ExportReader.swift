@@ -113,8 +113,11 @@ final class ExportReader {
     /// - Returns: false if the file holds no conversation and is not damaged.
     private func readRecords(of file: ExportFile, _ lists: [String: ExportFile]) async throws -> Bool {
         guard var records = reporting({ () throws(ToolError) in try RecordReader(file) }) else { return true }
-        var (transcript, posts, chat) = (Transcript(), [JSONValue](), MineFormat?.none)
-        var (problems, unknownCount) = ([ToolError](), 0)
+        var transcript = Transcript()
+        var posts = [JSONValue]()
+        var chat = MineFormat?.none
+        var problems = [ToolError]()
+        var unknownCount = 0
         while problems.count < Miner.shownErrorsMax {
             let record: JSONValue
             do {

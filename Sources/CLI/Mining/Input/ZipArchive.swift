@@ -68,7 +68,8 @@ final class ZipArchive {
             return chunk
         }
         let plain = entry.method == 0 ? packed : ByteStream(next: try Inflater(packed, failure: damage).next)
-        var (size, checksum) = (0, uLong(0))
+        var size = 0
+        var checksum = uLong(0)
         return ByteStream { () throws(ToolError) in
             guard let chunk = try plain.next() else {
                 guard size == entry.size, checksum == entry.checksum else { throw self.damage }
@@ -92,11 +93,13 @@ final class ZipArchive {
         let tail = try bytes(at: tailStart, count: file.size - tailStart)
         let starts = stride(from: tail.count - 22, through: 0, by: -1)
         guard let end = starts.first(where: { tail.number($0, 4) == 0x0605_4B50 }) else { throw damage }
-        var (size, offset) = (tail.number(end + 12, 4), tail.number(end + 16, 4))
+        var size = tail.number(end + 12, 4)
+        var offset = tail.number(end + 16, 4)
         if end >= 20, tail.number(end - 20, 4) == 0x0706_4B50 {
             let wide = try bytes(at: tail.number(end - 12, 8), count: 56)
             guard wide.number(0, 4) == 0x0606_4B50 else { throw damage }
-            (size, offset) = (wide.number(40, 8), wide.number(48, 8))
+            size = wide.number(40, 8)
+            offset = wide.number(48, 8)
         }
         guard size <= Self.directoryBytesMax else { throw damage }
         return try bytes(at: offset, count: size)
@@ -152,8 +155,10 @@ private final class Inflater {
             if input.isEmpty { input = try source.next()?[...] ?? [] }
             status = input.withUnsafeMutableBufferPointer { input in
                 output.withUnsafeMutableBufferPointer { output in
-                    (state.pointee.next_in, state.pointee.avail_in) = (input.baseAddress, uInt(input.count))
-                    (state.pointee.next_out, state.pointee.avail_out) = (output.baseAddress, uInt(output.count))
+                    state.pointee.next_in = input.baseAddress
+                    state.pointee.avail_in = uInt(input.count)
+                    state.pointee.next_out = output.baseAddress
+                    state.pointee.avail_out = uInt(output.count)
                     return inflate(state, Z_NO_FLUSH)
                 }
             }

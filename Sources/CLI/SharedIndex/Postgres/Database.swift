@@ -25,7 +25,8 @@ package final class Database {
     /// Connects, and checks that the database can hold any text and that the session is not shared.
     /// - Parameter writes: Whether to pass over the standbys among the address's hosts.
     package init(_ address: DatabaseAddress, writes: Bool = true) throws(IndexError) {
-        (self.address, handle) = (address, try Self.connect([("dbname", address.text)]))
+        self.address = address
+        handle = try Self.connect([("dbname", address.text)])
         // The server is asked first, because libpq trusts the state in a pool's greeting, which may be outdated.
         if writes, try run("SHOW transaction_read_only").rows.first?[0] == "on" {
             let primary = try Self.connect([("target_session_attrs", "read-write"), ("dbname", address.text)])
@@ -60,7 +61,8 @@ package final class Database {
             ("hostaddr", String(cString: PQhostaddr(other.handle))), ("port", String(cString: PQport(other.handle))),
             ("target_session_attrs", "any"),
         ]
-        (address, handle) = (other.address, try Self.connect(server))
+        address = other.address
+        handle = try Self.connect(server)
     }
 
     /// - Parameter server: Its `dbname` expands to an address, which overrides only the options before it.

@@ -47,7 +47,8 @@ package struct DatabaseAddress: Sendable, CustomReflectable {
     static func options(in text: String) -> [(name: String, value: String)]? {
         guard let first = PQconninfoParse(text, nil) else { return nil }
         defer { PQconninfoFree(first) }
-        var (options, option) = ([(name: String, value: String)](), first)
+        var options = [(name: String, value: String)]()
+        var option = first
         while let name = option.pointee.keyword {
             if let value = option.pointee.val { options.append((String(cString: name), String(cString: value))) }
             option += 1

@@ -33,7 +33,8 @@ extension Optional: Parameter where Wrapped: Parameter {
 extension [String]: Parameter {
     /// An array literal with every element quoted.
     var sqlText: String? {
-        let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
+        let quote = UInt8(ascii: "\"")
+        let backslash = UInt8(ascii: "\\")
         var bytes: [UInt8] = []
         for element in self {
             if !bytes.isEmpty { bytes.append(UInt8(ascii: ",")) }

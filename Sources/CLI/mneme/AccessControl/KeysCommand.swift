@@ -254,7 +254,8 @@ struct CredentialArguments: ParsableArguments {
             body["certificate_sha256"] = .string(hexadecimal(try Self.fingerprint(certificate)))
         } else if certificateName == nil, issuer == nil, fields["provider"] == nil {
             let made = PresentedCredentials.generateSecret()
-            (secret, body["secret_sha256"]) = (made, .string(hexadecimal(SHA256Digest.of(Array(made.utf8)))))
+            secret = made
+            body["secret_sha256"] = .string(hexadecimal(SHA256Digest.of(Array(made.utf8))))
         }
         let key: JSONValue
         do { key = try await client.client().document("POST", target, body: body) } catch let error as ClientError {

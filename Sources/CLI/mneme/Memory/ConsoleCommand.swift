@@ -38,7 +38,8 @@ struct ConsoleCommand: AsyncParsableCommand {
             for endpoint in endpoints.dropLast() where await PersonalNode.isServed(at: endpoint) { return endpoint }
             return endpoints.last ?? first
         }
-        let (port, isJSON) = (Int(port), client.json)
+        let port = Int(port)
+        let isJSON = client.json
         let (failure, signal) = await SignalTrap.run { () -> String? in
             do {
                 try await bridge.run(port: port) { address in

@@ -52,7 +52,10 @@ struct Discovery {
         try initial.flags.inferNodeIDFromCertificate()
         var member = startup
         member.flags = try initial.flags.asDiscoveredMember()
-        (self.initial, self.member, self.options, self.survey) = (initial, member, options, survey)
+        self.initial = initial
+        self.member = member
+        self.options = options
+        self.survey = survey
     }
 
     /// Returns once the node can start. Until then it logs what it is waiting for.

@@ -50,7 +50,8 @@ extension FleetCommands {
 
         func run() async throws {
             let fleet = FleetClient(try client.client())
-            let (urls, key) = (try client.shardURLs(addresses), try shardKeyFile.map(KeyFile.key))
+            let urls = try client.shardURLs(addresses)
+            let key = try shardKeyFile.map(KeyFile.key)
             if try await fleet.status() == nil { try await found(fleet, adding: urls, key: key) }
             client.report(
                 try await fleet.add(name, at: urls, key: key), about: name,

@@ -104,7 +104,8 @@ struct FleetCommands: ParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let (fleet, progress) = (FleetClient(try client.client()), ProgressLine())
+            let fleet = FleetClient(try client.client())
+            let progress = ProgressLine()
             _ = try await fleet.requireStatus()
             let backup = FleetBackup(fleet, progress: progress)
             let (directory, manifest) = try await progress.showing(onSignal: backup.abandon) { [path] in

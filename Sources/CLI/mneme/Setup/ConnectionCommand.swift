@@ -44,7 +44,8 @@ struct ConnectionCommand: ParsableCommand {
             var table = TextTable(columns.map { ($0.uppercased(), .left) })
             var rows = [JSONValue]()
             for name in [SavedConnections.personal] + saved.byName.keys.sorted() {
-                let (connection, isDefault) = (saved.byName[name], name == saved.defaultName)
+                let connection = saved.byName[name]
+                let isDefault = name == saved.defaultName
                 let endpoints = connection?.endpoints ?? PersonalCommand.node.directory.endpoint.description
                 let key = connection?.apiKey.map(ClientFile.keyID)
                 table.add([name, isDefault ? "yes" : "", endpoints, connection?.certificates ?? "", key ?? ""])

@@ -86,7 +86,8 @@ struct DoctorCommand: AsyncParsableCommand {
     private static func otherStores(
         than commands: StoreConnection, orServerAt server: Endpoint
     ) async -> [(text: String, advice: String)] {
-        let (environment, own) = (ProcessInfo.processInfo.environment, await commands.location(orServerAt: server))
+        let environment = ProcessInfo.processInfo.environment
+        let own = await commands.location(orServerAt: server)
         var found = [(text: String, advice: String)]()
         for client in AgentClient.allCases {
             do {

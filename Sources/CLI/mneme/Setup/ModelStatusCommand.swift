@@ -35,7 +35,8 @@ struct ModelStatusCommand: AsyncParsableCommand {
     }
 
     private static func lines(ofExternal model: JSONValue) -> [String] {
-        let (count, listed) = (model["refused_count"]?.integerValue ?? 0, model["refused"]?.arrayValue ?? [])
+        let count = model["refused_count"]?.integerValue ?? 0
+        let listed = model["refused"]?.arrayValue ?? []
         var lines = [
             "\(model["model"]?.stringValue ?? ""): \(model["dimensions"]?.integerValue ?? 0) dimensions",
             "  " + (model["problem"]?.stringValue ?? "\(model["endpoint"]?.stringValue ?? "") responds"),

@@ -20,7 +20,8 @@ struct ProjectCommand: ParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let (checkout, resolver) = (Checkout(), try await client.projectResolver())
+            let checkout = Checkout()
+            let resolver = try await client.projectResolver()
             let project = try await resolver.project(of: checkout, to: .inspect)
             let notice = try await resolver.notice(for: checkout, project)
             let document: JSONValue = [
@@ -60,7 +61,8 @@ struct ProjectCommand: ParsableCommand {
             guard !steps.isEmpty else {
                 throw ToolError("\(from) has no memories; 'mneme namespaces' lists those that do")
             }
-            let (checkout, resolver) = (Checkout(), try await client.projectResolver())
+            let checkout = Checkout()
+            let resolver = try await client.projectResolver()
             var hasProject = true
             // Register a renamed repository while its memories still show which namespace is its own.
             do { if !dryRun { _ = try await resolver.project(of: checkout, to: .read) } } catch is ProjectConflict {

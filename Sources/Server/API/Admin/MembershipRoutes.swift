@@ -66,7 +66,8 @@ enum MembershipRoutes {
 
     private static func transfer(_ call: RouteCall) async throws -> APIResponse {
         var body = try ClusterBody(call.request, isRequired: false)
-        let (target, wait) = try (body.id("to"), body.waitMilliseconds(default: transferWaitMilliseconds))
+        let target = try body.id("to")
+        let wait = try body.waitMilliseconds(default: transferWaitMilliseconds)
         try body.rejectUnknownFields()
         let outcome = try await call.admin.transferLeadership(to: target, waitMilliseconds: wait, call.caller)
         return APIResponse(

@@ -30,7 +30,8 @@ enum ModelRoutes {
 
     private static func use(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["name", "force", "endpoint"] + endpointSettings, needsBody: true)
-        let (name, isForced) = (try fields.requiredText("name"), try fields.optionalBool("force") ?? false)
+        let name = try fields.requiredText("name")
+        let isForced = try fields.optionalBool("force") ?? false
         let found: Stamped<ModelChange>
         if let endpoint = try fields.optionalText("endpoint") {
             var model = ExternalModel(endpoint: endpoint, name: name)

@@ -60,7 +60,8 @@ enum FleetRoutes {
 
     private static func replace(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(body: ["addresses", "discard", "empty", "force", "key"], needsBody: true)
-        let (name, addresses) = (call.parameter, try fields.requiredTexts("addresses"))
+        let name = call.parameter
+        let addresses = try fields.requiredTexts("addresses")
         let key = try fields.optionalText("key").map(WrittenText.trimmed)
         let isForced = try fields.optionalBool("force") == true
         let warnings: Stamped<[String]>

@@ -54,7 +54,8 @@ enum MoveRoutes {
         var object = names(subtree, from: request.target, to: request.target)
         object["number"] = JSONValue.null
         object["state"] = "done"
-        (object["problems"], object["warnings"]) = (.array([]), .array([]))
+        object["problems"] = .array([])
+        object["warnings"] = .array([])
         return APIResponse(200, .object(object))
     }
 

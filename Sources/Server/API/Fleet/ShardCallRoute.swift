@@ -12,7 +12,8 @@ enum ShardCallRoute {
 
     private static func answer(_ call: RouteCall) async throws -> APIResponse {
         guard !call.request.bodyExceedsLimit else { throw APIFailure.bodyTooLarge(bytesMax: call.request.bodyBytesMax) }
-        let (name, body) = (call.parameter, call.request.body)
+        let name = call.parameter
+        let body = call.request.body
         let answer: @Sendable () async throws -> [UInt8] = {
             try await call.operations.answer(call: name, body: body, as: call.caller)
         }

@@ -26,7 +26,8 @@ enum ShardRoutes {
 
     private static func shards(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.strictFields(query: ["namespace", "all"])
-        let (namespace, isAll) = (try call.query.text("namespace"), try call.query.bool("all") == true)
+        let namespace = try call.query.text("namespace")
+        let isAll = try call.query.bool("all") == true
         if isAll, namespace != nil { throw APIFailure.badRequest("give either namespace or all=true") }
         let shards =
             isAll ? call.operations.allShards() : try await call.operations.shards(within: namespace, call.caller)

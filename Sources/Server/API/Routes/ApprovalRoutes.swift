@@ -38,7 +38,8 @@ enum ApprovalRoutes {
 
     private static func registerAgent(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        let (agent, type) = try (fields.requiredText("agent_id"), fields.requiredText("agent_type"))
+        let agent = try fields.requiredText("agent_id")
+        let type = try fields.requiredText("agent_type")
         let capabilities = try fields.texts("capabilities")
         let result = try await call.operations.registerAgent(
             id: agent, type: type, capabilities: capabilities, call.caller)

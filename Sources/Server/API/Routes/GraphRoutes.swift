@@ -126,7 +126,8 @@ enum GraphRoutes {
 
     private static func registerEntity(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        let (name, namespace) = try (fields.requiredText("canonical_name"), fields.requiredText("namespace"))
+        let name = try fields.requiredText("canonical_name")
+        let namespace = try fields.requiredText("namespace")
         let result = try await call.operations.registerEntity(
             name: name, namespace: namespace, aliases: fields.texts("aliases"),
             metadata: fields.value("metadata")?.objectValue ?? JSONObject(),

@@ -63,7 +63,8 @@ enum LifecycleRoutes {
         if tags?.isEmpty == true {
             throw APIFailure.badRequest("tags must not be empty: specify a tag, or omit the field")
         }
-        let (tier, isDryRun) = try (fields.optionalTier("tier") ?? call.query.tier("tier"), call.isDryRun(fields))
+        let tier = try fields.optionalTier("tier") ?? call.query.tier("tier")
+        let isDryRun = try call.isDryRun(fields)
         let result = try await call.operations.forget(
             namespace: text("namespace"), tier: tier, pattern: text("pattern"), tags: tags ?? [], isDryRun: isDryRun,
             call.caller(fields))
@@ -112,7 +113,8 @@ enum LifecycleRoutes {
     private static func archive(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(query: ["dry_run"], body: ["ids", "reason", "dry_run"], needsBody: true)
         let isDryRun = try call.isDryRun(fields)
-        let (ids, reason) = try (fields.requiredTexts("ids"), fields.text("reason", default: "archive"))
+        let ids = try fields.requiredTexts("ids")
+        let reason = try fields.text("reason", default: "archive")
         let result = try await call.operations.archive(
             ids: ids, reason: reason, isDryRun: isDryRun, call.caller(fields))
         let archived = isDryRun ? [] : result.value.archived

@@ -44,7 +44,8 @@ enum MessageRoutes {
         let payload =
             try fields.optionalText("payload") ?? fields.optionalText("content") ?? fields.optionalText("body")
         let priority = try fields.optionalInteger64("priority") ?? 5
-        let (tierName, caller) = try (fields.text("tier", default: Tier.mid.name), claimant(fields, call))
+        let tierName = try fields.text("tier", default: Tier.mid.name)
+        let caller = try claimant(fields, call)
         // v0.6.3 validates the target first.
         if let problem = Validation.agentID(target) { throw APIFailure.badRequest(problem) }
         guard let payload else { throw APIFailure.badRequest("payload or content is required") }
@@ -78,7 +79,8 @@ enum MessageRoutes {
 
     private static func startSession(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        let (namespace, limit) = try (fields.optionalText("namespace"), fields.optionalUnsigned("limit"))
+        let namespace = try fields.optionalText("namespace")
+        let limit = try fields.optionalUnsigned("limit")
         let agent = try fields.optionalText("agent_id")
         let result = try await call.operations.startSession(
             namespace: namespace, limit: limit, call.caller(fields).claiming(agent))

@@ -40,7 +40,8 @@ enum NamespaceRoutes {
     ]
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
-        let (namespace, inherits) = try (call.query.text("namespace"), call.query.bool("inherit"))
+        let namespace = try call.query.text("namespace")
+        let inherits = try call.query.bool("inherit")
         if let namespace { return try await standard(of: namespace, inherits: inherits, call) }
         let counts = try await call.operations.namespaces(call.caller)
         return try await call.response(

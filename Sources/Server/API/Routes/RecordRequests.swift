@@ -54,7 +54,9 @@ extension RecordFields {
     }
 
     private func condition() throws(APIFailure) -> RecordStep.Condition? {
-        let (version, isAbsent, skips) = try (count("if_version"), flag("if_absent") == true, flag("or_skip") == true)
+        let version = try count("if_version")
+        let isAbsent = try flag("if_absent") == true
+        let skips = try flag("or_skip") == true
         guard version == nil || !isAbsent else { throw failure("if_version", "and if_absent exclude each other") }
         if version != nil || isAbsent { return .init(version: version.map { Int64($0) }, skips: skips) }
         guard !skips else { throw failure("or_skip", "needs a condition: add if_version or if_absent") }
@@ -62,7 +64,9 @@ extension RecordFields {
     }
 
     func content(_ valueBytes: inout Int, jsonName: String = "value") throws(APIFailure) -> RecordContent {
-        let (json, bytes, text) = try (self.text(jsonName), base64("bytes"), self.text("text"))
+        let json = try self.text(jsonName)
+        let bytes = try base64("bytes")
+        let text = try self.text("text")
         guard json == nil || bytes == nil, let value = json.map({ Array($0.utf8) }) ?? bytes else {
             throw failure(jsonName, "or bytes is required, but not both")
         }

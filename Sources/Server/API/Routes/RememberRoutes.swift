@@ -18,7 +18,8 @@ enum RememberRoutes {
             body: ["content", "namespace", "source", "agent_id", "metadata", "tags", "ttl_secs", "pin", "related"],
             needsBody: true)
         let namespace = try fields.optionalText("namespace") ?? "global"
-        let (text, caller) = try (fields.requiredText("content"), call.claimant(fields))
+        let text = try fields.requiredText("content")
+        let caller = try call.claimant(fields)
         let result = try await call.operations.remember(
             text, in: namespace, source: fields.optionalText("source") ?? "api",
             pins: fields.optionalBool("pin") ?? false, metadata: fields.present("metadata") ?? [:],

@@ -35,9 +35,9 @@ enum SyncRoutes {
     }
 
     private static func since(_ call: RouteCall) async throws -> APIResponse {
-        let (sinceText, limit, _) = try (
-            call.query.text("since"), call.query.unsigned("limit"), call.query.text("peer")
-        )
+        let sinceText = try call.query.text("since")
+        let limit = try call.query.unsigned("limit")
+        let _ = try call.query.text("peer")
         let since = sinceText.flatMap { WrittenTime($0, spaceMayBePlus: true)?.text }
         if since == nil, sinceText?.isEmpty == false {
             throw APIFailure.badRequest("invalid `since` parameter — expected RFC 3339 timestamp")

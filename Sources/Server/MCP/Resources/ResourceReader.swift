@@ -16,12 +16,15 @@ struct ResourceReader: Sendable {
     /// - Parameter cursor: The last URI of the previous page.
     func list(after cursor: String?) async throws -> JSONValue {
         var rest: [(uri: String, name: String)] = []
-        var (lastNamespace, lastStandard) = (String?.some(""), "")
+        var lastNamespace = String?.some("")
+        var lastStandard = ""
         switch cursor.flatMap({ Resource(uri: $0, isCursor: true) }) {
         case nil, .memory: rest.append((Resource.namespaces.uri, "namespaces"))
         case .namespaces: break
         case .namespace(let name): lastNamespace = name
-        case .standard(let name): (lastNamespace, lastStandard) = (nil, name)
+        case .standard(let name):
+            lastNamespace = nil
+            lastStandard = name
         }
         // One row more than a page shows whether another page follows.
         let limit = Self.pageMax + 1

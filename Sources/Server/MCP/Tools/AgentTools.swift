@@ -12,7 +12,8 @@ enum AgentTools {
             .texts("capabilities").or([]),
         ]
     ) { call in
-        let (agent, type) = try (call.requiredName("agent_id"), call.requiredName("agent_type"))
+        let agent = try call.requiredName("agent_id")
+        let type = try call.requiredName("agent_type")
         let capabilities = call.names("capabilities") ?? []
         let row = try await call.operations.registerAgent(
             id: agent, type: type, capabilities: capabilities, call.caller)
@@ -35,8 +36,10 @@ enum AgentTools {
             .tier.or("mid"),
         ]
     ) { call in
-        let (target, title) = try (call.requiredName("target_agent_id"), call.requiredName("title"))
-        let (payload, tier) = try (call.requiredText("payload"), call.tier ?? .mid)
+        let target = try call.requiredName("target_agent_id")
+        let title = try call.requiredName("title")
+        let payload = try call.requiredText("payload")
+        let tier = try call.tier ?? .mid
         let priority = call.integer("priority") ?? 5
         if Int32(exactly: priority) == nil, let problem = Validation.priority(priority) { throw CallFailure(problem) }
         let sent = try await call.operations.notify(

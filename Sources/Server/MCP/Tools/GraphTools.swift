@@ -83,7 +83,8 @@ enum GraphTools {
             .text("agent_id"),
         ]
     ) { call in
-        let (name, namespace) = try (call.requiredName("canonical_name"), call.requiredName("namespace"))
+        let name = try call.requiredName("canonical_name")
+        let namespace = try call.requiredName("namespace")
         do throws(OperationError) {
             let (id, isNew, aliases) = try await call.operations.registerEntity(
                 name: name, namespace: namespace, aliases: call.names("aliases") ?? [],

@@ -10,7 +10,8 @@ enum LifecycleTools {
             .texts("tags", "All must match."), .dryRun,
         ]
     ) { call in
-        let (namespace, pattern) = (call.text("namespace").map(WrittenText.trimmed), call.text("pattern"))
+        let namespace = call.text("namespace").map(WrittenText.trimmed)
+        let pattern = call.text("pattern")
         let tags = call.names("tags")
         if tags == [] { throw CallFailure("tags must contain a tag or be omitted; nothing was removed") }
         let count = try await call.operations.forget(

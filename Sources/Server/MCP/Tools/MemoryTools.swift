@@ -120,7 +120,8 @@ enum MemoryTools {
         "Make a memory permanent, or copy it to an ancestor namespace so that more agents find it.",
         [.id, .text("to_namespace", "Copy it there; the tier is kept."), .claimant]
     ) { call in
-        let (given, target) = (try call.requiredName("id"), call.name("to_namespace"))
+        let given = try call.requiredName("id")
+        let target = call.name("to_namespace")
         let source = target == nil ? nil : try await call.operations.liveTarget(given, call.claimant)
         switch try await call.operations.promote(id: given, toNamespace: target, call.claimant).value {
         case .waitsForApproval(let id, let memoryID): return pendingJSON(.promote, id, memoryID)

@@ -30,7 +30,8 @@ enum NamespaceTools {
         "Make a memory the standard (rules) of a namespace; * means all. Recalls in that namespace include it.",
         [.namespace.required, .id, .text("parent", "A namespace whose rules are inherited."), policy, .claimant]
     ) { call in
-        let (namespace, parent) = (try call.requiredName("namespace"), call.name("parent"))
+        let namespace = try call.requiredName("namespace")
+        let parent = call.name("parent")
         let governance = call.arguments["governance"]
         let id = try await call.operations.setStandard(
             of: namespace, memoryID: call.requiredName("id"), parent: parent, governance: governance, call.claimant
@@ -77,7 +78,8 @@ enum NamespaceTools {
         "pending_approve", .replaces, "Approve a queued action. It is executed once it has enough votes.",
         [.id, .claimant]
     ) { call in
-        let (id, caller) = (try call.requiredName("id"), call.claimant)
+        let id = try call.requiredName("id")
+        let caller = call.claimant
         let approval: Approval
         do throws(OperationError) { approval = try await call.operations.approve(id: id, caller).value } catch {
             switch error.cause {

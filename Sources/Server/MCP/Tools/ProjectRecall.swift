@@ -76,7 +76,9 @@ struct ProjectRecall {
         for query: RecallQuery, in project: String, atLeast best: Double, _ call: ToolCall
     ) async {
         var other = query
-        (other.reach, other.limit, other.wantsLaterFacts) = (.exact, Self.conversationsMax, nil)
+        other.reach = .exact
+        other.limit = Self.conversationsMax
+        other.wantsLaterFacts = nil
         other.minScore = max(best, RecallQuery.usualMinScore)
         var said: [RecallHit] = []
         for name in [project, ProjectTools.sharedParent(of: project)].compactMap({ $0 }) {

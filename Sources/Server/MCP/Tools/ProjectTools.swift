@@ -38,7 +38,8 @@ enum ProjectTools {
         ]
     ) { call in
         let project = try destination(of: call)
-        let (text, pins) = (try call.requiredText("text"), call.flag("pin"))
+        let text = try call.requiredText("text")
+        let pins = call.flag("pin")
         if call.name("replaces")?.isEmpty == false {
             return try await replace(call.requiredName("replaces"), in: project, pins: pins, call)
         }
@@ -71,11 +72,15 @@ enum ProjectTools {
             .optionalFlag("rerank", "Whether to use the reranker.").unlisted, .minScore.unlisted, hookArgument,
         ]
     ) { call in
-        let (project, limit, text) = try (namespace(of: call), count(of: call, or: 10), call.requiredName("query"))
+        let project = try namespace(of: call)
+        let limit = try count(of: call, or: 10)
+        let text = try call.requiredName("query")
         if text.isEmpty { throw CallFailure("query is empty; give a question, or call list") }
         // Each hit can be followed by the memory that it supersedes, which is not shown.
         var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
-        (query.reach, query.wantsPassages, query.wantsLaterFacts) = (.project, true, true)
+        query.reach = .project
+        query.wantsPassages = true
+        query.wantsLaterFacts = true
         query.shared = call.shared
         let minScore = call.number(Property.minScore.name)
         query.minScore = minScore ?? ProjectRecall.weakRelevanceMin
@@ -125,7 +130,9 @@ enum ProjectTools {
             hookArgument,
         ]
     ) { call in
-        let (project, limit, offset) = try (namespace(of: call), count(of: call, or: 20), call.integer("offset") ?? 0)
+        let project = try namespace(of: call)
+        let limit = try count(of: call, or: 20)
+        let offset = try call.integer("offset") ?? 0
         let isStart = call.flag(hookArgument.name)
         let found =
             try await isStart
@@ -165,7 +172,8 @@ enum ProjectTools {
         _ id: String, in namespace: String? = nil, pins: Bool = false, _ call: ToolCall
     ) async throws -> JSONValue {
         var correction = CorrectionInput(content: MemoryOperations.withoutBlankEnds(try call.requiredText("text")))
-        (correction.tier, correction.source) = (.long, "claude")
+        correction.tier = .long
+        correction.source = "claude"
         if pins { correction.priority = RememberCommand.pinnedPriority }
         if let old = try await target(id, call).subject {
             if let own = call.project, sharedParent(of: own) == old.namespace, namespace != old.namespace {

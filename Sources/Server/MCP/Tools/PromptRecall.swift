@@ -38,7 +38,9 @@ enum PromptRecall {
         guard let (text, limit) = searches.first else { return [] }
         async let others = recall(Array(searches.dropFirst()), as: prompt, call)
         var query = prompt
-        (query.context, query.minScore, query.isPrompt) = (text, relevanceMin, true)
+        query.context = text
+        query.minScore = relevanceMin
+        query.isPrompt = true
         query.limit = 2 * limit
         let found = try await call.operations.recall(query, touches: false, reranks: false, call.caller).value
         let hits = Array(found.hits.filter(\.isCurrentFact).keepingBest(within: limit).prefix(limit))

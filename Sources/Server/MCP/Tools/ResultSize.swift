@@ -17,7 +17,9 @@ extension JSONValue {
         guard let key = Self.rowKeys.first(where: { self[$0] != nil }), let whole = self[key]?.arrayValue,
             let largest = whole.map({ $0.encoded().count }).max(), largest > Self.smallRowBytes
         else { return self }
-        var (result, rows, kept) = (self, whole, largest)
+        var result = self
+        var rows = whole
+        var kept = largest
         while result.pretty.utf8.count > Self.resultBytesMax {
             if kept > Self.keptCharactersMin {
                 kept = max(kept * 3 / 4, Self.keptCharactersMin)
@@ -39,7 +41,8 @@ extension JSONValue {
 
     /// Converts the first rows of a list that has no pages, as many as fit in a result.
     static func leading<Row>(_ rows: [Row], _ convert: (Row) -> JSONValue) -> [JSONValue] {
-        var (kept, bytes) = ([JSONValue](), 0)
+        var kept = [JSONValue]()
+        var bytes = 0
         for row in rows {
             let value = convert(row)
             bytes += value.encoded().count

@@ -110,7 +110,8 @@ enum SearchTools {
             .number("threshold").or(0.85).within(0.5, 1.0),
         ]
     ) { call in
-        let (title, content) = try (call.requiredText("title"), call.requiredText("content"))
+        let title = try call.requiredText("title")
+        let content = try call.requiredText("content")
         let check: DuplicateCheck
         do throws(OperationError) {
             check = try await call.operations.checkDuplicate(

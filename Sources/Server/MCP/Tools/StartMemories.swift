@@ -39,7 +39,8 @@ enum StartMemories {
         candidates.sort { ($0.createdAt, $0.id) > ($1.createdAt, $1.id) }
         let global = candidates.filter { $0.namespace == "global" }
         let own = candidates.filter { $0.namespace != "global" }
-        var (ordered, seen) = ([Memory](), Set<String>())
+        var ordered = [Memory]()
+        var seen = Set<String>()
         func take(_ count: Int, of memories: [Memory]) {
             let end = ordered.count + count
             for memory in memories where ordered.count < end && seen.insert(memory.id).inserted {

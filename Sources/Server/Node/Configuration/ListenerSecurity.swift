@@ -33,10 +33,14 @@ public struct ListenerSecurity: Sendable, Equatable {
             )
         }
         switch (flags.tlsCertificate, flags.tlsKey, nodeFiles) {
-        case (let certificate?, let key?, _): (certificateFile, keyFile) = (certificate, key)
+        case (let certificate?, let key?, _):
+            certificateFile = certificate
+            keyFile = key
         case (.some, nil, _): throw .init("--tls-cert requires --tls-key")
         case (nil, .some, _): throw .init("--tls-key requires --tls-cert")
-        case (nil, nil, let files?): (certificateFile, keyFile) = (files.certificate, files.key)
+        case (nil, nil, let files?):
+            certificateFile = files.certificate
+            keyFile = files.key
         case (nil, nil, nil):
             if flags.mtlsAllowlist != nil { throw .init("--mtls-allowlist requires --tls-cert") }
             if flags.plainCallers != nil { throw .init("--allow-plain requires --certs or --tls-cert") }

@@ -52,7 +52,10 @@ public final class PersonalListener: Sendable {
         return HTTPServer(
             host: directory + "/" + socketName, port: 0, options: options, eventLoopGroup: loops, logger: logger,
             onBound: { [self] _ in
-                state.withLock { ($0.lastUse, $0.socket) = (.now, socketInode) }
+                state.withLock {
+                    $0.lastUse = .now
+                    $0.socket = socketInode
+                }
                 logger.info("process \(getpid()) is ready at \(directory)/\(socketName)")
             },
             handler: { [self] request in

@@ -153,7 +153,9 @@ public struct ServeFlags: Sendable {
         for member in try members() ?? [] where member.address != address {
             flags.discoveredPeers[NodeID(member.id)] = member.address
         }
-        (flags.nodeID, flags.peers, flags.advertise) = (nil, [], "\(address)")
+        flags.nodeID = nil
+        flags.peers = []
+        flags.advertise = "\(address)"
         return flags
     }
 

@@ -30,7 +30,8 @@ public struct SharedIndexOptions: Sendable {
         guard let key else {
             throw .init("--shared-index needs the key that mneme-index has; set \(SharedIndexClient.keyVariable)")
         }
-        (self.endpoint, self.key) = (endpoint, key)
+        self.endpoint = endpoint
+        self.key = key
     }
 
     func client() -> SharedIndexClient { SharedIndexClient(endpoint, key: key, shardsMax: shardsMax) }

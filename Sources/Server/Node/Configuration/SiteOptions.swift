@@ -26,7 +26,9 @@ public struct SiteOptions: Hashable, Sendable {
                 "\(flag) must be 1 to \(NodeSite.nameBytesMax) letters, digits, '-', '_' or '.' (got '\(name)')")
         }
         if leaderRegion != nil, region == nil { throw .init("--leader-region needs --region, this node's own region") }
-        (self.region, self.zone, self.leaderRegion) = (region, zone, leaderRegion)
+        self.region = region
+        self.zone = zone
+        self.leaderRegion = leaderRegion
         self.url = try Self.endpoints(url, of: "--advertise-url", countMax: 1, usesTLS: usesTLS).first?.url
         self.seeds = try Self.endpoints(seeds, of: "--seeds", countMax: Self.seedsMax, usesTLS: usesTLS)
     }

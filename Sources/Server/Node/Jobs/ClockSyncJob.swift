@@ -134,7 +134,8 @@ final class ClockSyncJob: ClockSynchronization {
     }
 
     private func requestComparison() async -> ServiceError? {
-        let (voters, began) = (voters(), clock.beginComparison())
+        let voters = voters()
+        let began = clock.beginComparison()
         do throws(ServiceError) {
             clock.recordRequest(round: try await submit(.requestTime(RequestTimeCommand(voters: voters))), began: began)
         } catch {

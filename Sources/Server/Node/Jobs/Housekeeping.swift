@@ -74,7 +74,9 @@ struct Housekeeping: Sendable {
             pause = .seconds(1)
             expectsWork = isLeader()
             guard expectsWork else { continue }
-            let (start, now, includesExpired) = (ContinuousClock.now, clock.wallNanoseconds(), isTimeAgreed)
+            let start = ContinuousClock.now
+            let now = clock.wallNanoseconds()
+            let includesExpired = isTimeAgreed
             var context = ReadContext(name: "collect records")
             context.skipsOpenTransaction = true
             do throws(ServiceError) {

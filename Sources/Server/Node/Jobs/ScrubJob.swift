@@ -20,7 +20,8 @@ final class ScrubJob: Sendable {
     private static let seriesPauseMax = Duration.seconds(15)
     /// A scrub rewrites the whole database, however small the subtree that has moved. A scrub that only moves have asked
     /// for therefore waits this many times as long as the last one took, up to a limit, and covers all moves since.
-    private static let (moveDelayFactor, moveDelayMax) = (19, Duration.seconds(300))
+    private static let moveDelayFactor = 19
+    private static let moveDelayMax = Duration.seconds(300)
 
     private let node: RaftNode
     private let service: ReplicatedMemoryService

@@ -36,7 +36,8 @@ struct SiteJob: Sendable {
         // Read after the sites, so that it has every member that they name.
         let status = node.status
         let members = status.configuration
-        let (id, boundPort) = (NodeID(configuration.nodeID), port.value.load(ordering: .relaxed))
+        let id = NodeID(configuration.nodeID)
+        let boundPort = port.value.load(ordering: .relaxed)
         guard service.featureLevel() >= FeatureLevel.fleet, boundPort > 0, members.isMember(id) else { return }
         let site = configuration.ownSite(boundPort: boundPort, isVoter: members.voters.contains(id))
         let departed = status.role == .leader ? sites.nodes.map(\.node).filter { !members.isMember(NodeID($0)) } : []

@@ -42,7 +42,8 @@ struct BacklogThrottle: Sendable {
         let end = now.time + min((now.time - before.time) * Self.pauseFactor, Self.pauseMax)
         while now.time < end, now.isUnderPressure(since: before) {
             try await rest(Self.slice)
-            (before, now) = (now, read())
+            before = now
+            now = read()
         }
         return true
     }

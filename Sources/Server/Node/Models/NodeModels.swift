@@ -98,7 +98,10 @@ final class NodeModels: Sendable {
     /// Selects the default model if the node started without a model and has its files now.
     private func adoptDefaultModel() {
         guard state.withLock({ $0.ownTag == nil }), let tag = files.defaultTag() else { return }
-        state.withLock { ($0.ownTag, $0.loadingDeadline) = (tag, .now + Self.loadingTimeMax) }
+        state.withLock {
+            $0.ownTag = tag
+            $0.loadingDeadline = .now + Self.loadingTimeMax
+        }
     }
 
     /// Waits for a newly installed model to load, so that the first recall after `mneme model fetch` already uses it.

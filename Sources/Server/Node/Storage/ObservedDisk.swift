@@ -21,7 +21,10 @@ final class ObservedDisk: Disk {
     private let syncs: SyncTimes
     private let opened = Mutex<[String: stat]>([:])
 
-    init(_ disk: any Disk, syncs: SyncTimes) { (self.disk, self.syncs) = (disk, syncs) }
+    init(_ disk: any Disk, syncs: SyncTimes) {
+        self.disk = disk
+        self.syncs = syncs
+    }
 
     /// The log's segments as it opened them, by path. A segment is left out before the log removes it.
     var segments: [String: stat] { opened.withLock { $0 } }
@@ -52,7 +55,10 @@ private final class TimedFile: DiskFile {
     private let file: any DiskFile
     private let syncs: SyncTimes
 
-    init(_ file: any DiskFile, syncs: SyncTimes) { (self.file, self.syncs) = (file, syncs) }
+    init(_ file: any DiskFile, syncs: SyncTimes) {
+        self.file = file
+        self.syncs = syncs
+    }
 
     func sync() throws(DiskError) {
         let start = ContinuousClock.now

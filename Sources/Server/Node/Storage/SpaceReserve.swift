@@ -117,7 +117,8 @@ final class SpaceReserve: Sendable {
     /// - Returns: the shortage, if the write does not fit.
     private func take(_ cost: Int, from state: inout State) -> DiskSpace? {
         if state.creditBytes < cost || ContinuousClock.now >= state.creditEnd {
-            let (available, mark) = (availableBytes, budget.lowMarkBytes)
+            let available = availableBytes
+            let mark = budget.lowMarkBytes
             // Small writes may cross the mark, so that the node reports a shortage by the time it refuses them.
             let needed = mark + max(0, state.pendingBytes + cost - mark / 8)
             if state.isLow != (available < mark) {

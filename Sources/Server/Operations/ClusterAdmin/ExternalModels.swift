@@ -172,7 +172,8 @@ extension ClusterAdmin {
 
     /// The metrics of embedding in Prometheus text format. Those of endpoints are 0 without an external model.
     func externalModelMetrics() async -> String {
-        let (status, health) = (await service.status(), externalModels.map(\.health))
+        let status = await service.status()
+        let health = externalModels.map(\.health)
         var refused = 0
         for tag in status.models.external.map(\.tag) {
             let count = await service.readIfPossible { (reader) throws(StoreError) in try reader.refusedCount(of: tag) }

@@ -59,7 +59,8 @@ struct EndpointFailure: Error, Equatable, Sendable {
     }
 
     private static func advice(_ status: Int, _ access: EmbeddingEndpoint.Access) -> String {
-        let (key, endpoint) = (EmbeddingEndpoint.keyVariable, EmbeddingEndpoint.endpointVariable)
+        let key = EmbeddingEndpoint.keyVariable
+        let endpoint = EmbeddingEndpoint.endpointVariable
         return switch status {
         case 300..<400: "redirects are not followed, so choose the URL that it redirects to"
         case 401 where access.key == nil, 403 where access.key == nil:

@@ -330,7 +330,8 @@ public final class ExternalEmbedder: Sendable {
 
     /// Embeds a harmless text that is new, because a gateway may serve the fingerprint from its cache during an outage.
     private func probe(withFingerprint: Bool, within time: Duration) async throws(EndpointFailure) {
-        let (shelf, row) = (Int.random(in: 1...99_999), Int.random(in: 1...99_999))
+        let shelf = Int.random(in: 1...99_999)
+        let row = Int.random(in: 1...99_999)
         let text = "The library keeps its maps of the coast on shelf \(shelf), in row \(row)."
         let inputs = withFingerprint ? [text, EmbeddingEndpoint.fingerprintText] : [text]
         state.withLock { $0.health.requests += 1 }
@@ -364,7 +365,10 @@ public final class ExternalEmbedder: Sendable {
         guard let vector = answer.vectors.last ?? nil, Self.isSameModel(vector, model.fingerprint) else {
             throw changed("a known text gets a different vector")
         }
-        state.withLock { ($0.verifiedAt, $0.health.hasAnswered) = (.now, true) }
+        state.withLock {
+            $0.verifiedAt = .now
+            $0.health.hasAnswered = true
+        }
     }
 
     /// - Parameter outages: Those of the kind of request that failed, or nil for a check.

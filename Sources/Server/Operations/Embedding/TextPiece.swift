@@ -13,7 +13,8 @@ struct TextPiece: Sendable {
         guard text.utf8.count > bytesMax else { return [TextPiece(text: text, weight: 1)] }
         let bytes = Array(text.utf8)
         var pieces = [TextPiece]()
-        var (start, scale) = (0, Float(1))
+        var start = 0
+        var scale = Float(1)
         while start < bytes.count {
             let rest = bytes.count - start
             // Halving the remainder avoids a last piece of a few bytes.

@@ -15,7 +15,8 @@ struct EraseCopiesCall: ShardCall {
             try reader.requestIDs(storing: id, or: titles)
         }
         var confined = caller
-        (confined.routing.confinedShard, confined.routing.expectedEpoch) = (operations.fleetView.shardName, nil)
+        confined.routing.confinedShard = operations.fleetView.shardName
+        confined.routing.expectedEpoch = nil
         for copy in (isHolder ? [id] : []) + requests.value {
             _ = try await operations.erase(id: copy, waitMilliseconds: 0, confined)
         }
@@ -99,7 +100,8 @@ extension MemoryOperations {
         guard fleetView.isInFleet, !call.ids.isEmpty else { return [:] }
         let others = (fleetView.owners(within: .subtree(nil), .fleet) ?? []).filter { $0 != fleetView.shardName }
         var sender = Caller.fleet
-        (sender.routing.skipsDownShards, sender.waitMillisecondsMax) = (true, Self.lookupMilliseconds)
+        sender.routing.skipsDownShards = true
+        sender.waitMillisecondsMax = Self.lookupMilliseconds
         let calls = Dictionary(uniqueKeysWithValues: others.map { ($0, call) })
         var shards: [String: String] = [:]
         for part in await askEach(calls, as: { [sender] _ in sender }) {

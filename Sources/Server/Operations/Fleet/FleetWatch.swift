@@ -80,9 +80,11 @@ public actor FleetWatch {
     public init(
         _ operations: MemoryOperations, _ pattern: String?, after: String?, _ caller: Caller
     ) async throws(OperationError) {
-        (self.operations, self.pattern) = (operations, pattern)
+        self.operations = operations
+        self.pattern = pattern
         var caller = caller
-        (caller.routing.acceptsPartial, caller.routing.missingShards) = (false, nil)
+        caller.routing.acceptsPartial = false
+        caller.routing.missingShards = nil
         self.caller = caller
         let reach = ShardReach(try operations.watchedNamespaces(pattern ?? Grant.everywhere, caller))
         try Self.check(shardCount: operations.fleetView.owners(within: reach, caller)?.count ?? 0)
@@ -177,7 +179,9 @@ public actor FleetWatch {
 
     /// Keeps a call waiting at every shard, and takes the next reply if one comes soon.
     private func receive() async throws(OperationError) {
-        let (operations, caller, replies) = (operations, caller, inbox.continuation)
+        let operations = operations
+        let caller = caller
+        let replies = inbox.continuation
         for (shard, stream) in streams where polls[shard] == nil {
             let call = ChangesCall(pattern: pattern, start: .after(stream.position), waits: true)
             let task = Task { _ = replies.yield(await operations.part(of: shard, call, as: caller)) }

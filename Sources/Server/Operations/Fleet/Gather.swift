@@ -137,10 +137,12 @@ extension MemoryOperations {
 
     /// Combines the values of the parts. The stamp has this shard's index, the greatest age, and every position.
     func merge<Part, Value>(_ parts: [ShardPart<Stamped<Part>>], _ combine: ([Part]) -> Value) -> Stamped<Value> {
-        let (own, stamps) = (service.fleet()?.shardName, parts.compactMap(\.reply.stamp))
+        let own = service.fleet()?.shardName
+        let stamps = parts.compactMap(\.reply.stamp)
         var stamp = StateStamp(appliedIndex: parts.first { $0.shard == own }?.reply.stamp?.appliedIndex ?? 0)
         stamp.isStale = stamps.contains(where: \.isStale)
-        let (ages, positions) = (stamps.compactMap(\.ageMilliseconds), stamps.compactMap(\.position))
+        let ages = stamps.compactMap(\.ageMilliseconds)
+        let positions = stamps.compactMap(\.position)
         if ages.count == parts.count { stamp.ageMilliseconds = ages.max() }
         if positions.count == parts.count, positions.count <= FleetWatch.shardsMax { stamp.shardPositions = positions }
         return Stamped(value: combine(parts.map(\.reply.value)), stamp: stamp)

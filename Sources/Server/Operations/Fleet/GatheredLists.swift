@@ -128,7 +128,10 @@ private struct GatheredPage<Row: SizedRow> {
     private let limit: Int
     private var rows: [Row] = []
 
-    init(offset: Int, limit: Int) { (skip, self.limit) = (offset, limit) }
+    init(offset: Int, limit: Int) {
+        skip = offset
+        self.limit = limit
+    }
 
     /// The number of rows to ask of each shard.
     var wanted: Int { skip + limit - rows.count }
@@ -159,12 +162,14 @@ extension MemoryOperations {
         let reach = ShardReach(query.namespace, orBelow: query.reachesSubtree)
         var filled = GatheredPage<Memory>(offset: max(0, query.offset), limit: max(0, query.limit))
         var call = ListCall(query: query, counts: counts)
-        (call.query.offset, call.query.limit) = (0, filled.wanted)
+        call.query.offset = 0
+        call.query.limit = filled.wanted
         let first = try await merge(gather(call, within: reach, caller)) { $0 }
         var parts = first.value
         while let last = try filled.add(parts.map(\.memories), by: query.order.precedes) {
             call.query.resume(after: last)
-            (call.query.limit, call.counts) = (filled.wanted, false)
+            call.query.limit = filled.wanted
+            call.counts = false
             parts = try await gather(call, within: reach, caller).map(\.reply.value)
         }
         var page = filled.page
@@ -197,11 +202,13 @@ extension MemoryOperations {
         let reach = ShardReach(query.namespace, orBelow: query.reachesSubtree)
         var filled = GatheredPage<ArchivedMemory>(offset: max(0, query.offset), limit: query.limit)
         var call = ArchiveCall(query: query)
-        (call.query.offset, call.query.limit) = (0, filled.wanted)
+        call.query.offset = 0
+        call.query.limit = filled.wanted
         let first = try await merge(gather(call, within: reach, caller)) { $0 }
         var parts = first.value
         while let last = try filled.add(parts, by: { position($0).precedes(position($1), newestFirst: true) }) {
-            (call.query.after, call.query.limit) = (position(last), filled.wanted)
+            call.query.after = position(last)
+            call.query.limit = filled.wanted
             parts = try await gather(call, within: reach, caller).map(\.reply.value)
         }
         return first.with(filled.page)

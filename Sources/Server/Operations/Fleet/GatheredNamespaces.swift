@@ -109,7 +109,8 @@ extension MemoryOperations {
     ) async throws(OperationError) -> (summary: ChangeSummary, last: [String: Int64]) {
         var caller = caller
         caller.allowMissingShards(partial: true)
-        var (summary, last) = (ChangeSummary(last: 0), positions ?? [:])
+        var summary = ChangeSummary(last: 0)
+        var last = positions ?? [:]
         let parts = try await gather(within: positions == nil ? .subtree(nil) : reach, caller) {
             ChangeSummaryCall(after: positions?[$0])
         }

@@ -8,7 +8,8 @@ struct RecordsCall: ShardCall {
         private var values: [WireBytes?]
 
         init(_ page: RecordPage<StoredRecord>) {
-            (stripped, values) = (page, page.items.map { $0.value.map { WireBytes($0) } })
+            stripped = page
+            values = page.items.map { $0.value.map { WireBytes($0) } }
             for index in page.items.indices { stripped.items[index].value = nil }
         }
 
@@ -96,7 +97,8 @@ extension MemoryOperations {
     /// A shard cannot know which of its results make the merged page, so those are renewed by a second read.
     private static func renewal(of record: StoredRecord) -> RecordQuery {
         var query = RecordQuery(RecordSelection(record.space), key: record.key)
-        (query.renews, query.includesValues) = (true, false)
+        query.renews = true
+        query.includesValues = false
         return query
     }
 }

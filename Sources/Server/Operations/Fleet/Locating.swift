@@ -48,7 +48,9 @@ private struct Survey {
     /// - Returns: Whether the survey is now settled.
     mutating func add(_ part: ShardPart<Result<IDMatches, OperationError>>) -> Bool {
         switch part.reply {
-        case .success(let matches): (answers[part.shard], failures[part.shard]) = (matches, nil)
+        case .success(let matches):
+            answers[part.shard] = matches
+            failures[part.shard] = nil
         case .failure(let error): failures[part.shard] = error
         }
         return isSettled

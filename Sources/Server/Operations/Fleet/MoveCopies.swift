@@ -84,7 +84,8 @@ extension MemoryOperations {
         var pending: [String] = []
         for other in fleet.shards where other.name != shardName {
             // A binary search, because a shard that is clear for one erasure is clear for all earlier ones.
-            var (next, firstClear) = (pending.count, newestFirst.count)
+            var next = pending.count
+            var firstClear = newestFirst.count
             while next < firstClear {
                 let call = MoveCopiesCall(cluster: service.clusterIdentity(), erasure: newestFirst[next])
                 // A silent shard may have copies, and is not asked again.

@@ -10,7 +10,8 @@ struct QueryVector: Codable {
 
     init?(_ vector: [Float]?, by embedding: EmbeddingService?) {
         guard let vector, let embedding else { return nil }
-        (model, bytes) = (embedding.model.tag, WireBytes(VectorBytes.bytes(vector)))
+        model = embedding.model.tag
+        bytes = WireBytes(VectorBytes.bytes(vector))
     }
 
     var floats: [Float] { bytes.bytes.withUnsafeBytes(VectorBytes.floats) }
@@ -144,7 +145,9 @@ extension MemoryOperations {
         _ query: RecallQuery, by embedding: EmbeddingService?, _ caller: Caller
     ) async throws(OperationError) -> (found: Stamped<RecallResult>, skipped: Int) {
         let caller = caller.requiring(query.namespace, orBelow: query.reach == .subtree)
-        let (reach, part, vector) = (ShardReach(query), query.forOneShard, QueryVector(query.vector, by: embedding))
+        let reach = ShardReach(query)
+        let part = query.forOneShard
+        let vector = QueryVector(query.vector, by: embedding)
         let owners = fleetView.owners(within: reach, caller) ?? []
         let skipped = try await shardsToSkip(among: owners, for: query, vector, caller)
         var call = RecallCall(query: part, vector: vector)
@@ -186,7 +189,9 @@ extension MemoryOperations {
         }.filter { fleetView.owners(within: ShardReach($0.selection), caller)?.count ?? 0 > 1 }.prefix(
             RecordLimits.searchesMax)
         guard !reads.isEmpty else { return queries }
-        var (queries, embedded, embedding) = (queries, Array(reads), embedding)
+        var queries = queries
+        var embedded = Array(reads)
+        var embedding = embedding
         for position in embedded.indices { await embed(&embedded[position].search, by: embedding) }
         let found = try await gather(caller) { (map) -> [String: RecordSurveyCall] in
             var calls: [String: RecordSurveyCall] = [:]
@@ -244,7 +249,8 @@ extension MemoryOperations {
         }
         return try await semanticQuery("recall", by: own, caller) { (reader, late, now) throws(StoreError) in
             var query = query
-            (query.vector, query.late) = (vector?.floats, late)
+            query.vector = vector?.floats
+            query.late = late
             query.late.model = vector?.model
             return try body(reader, query, now.text)
         }

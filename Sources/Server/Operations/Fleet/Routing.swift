@@ -37,7 +37,8 @@ extension MemoryOperations {
                 if !isRead || !fleetView.hasMoved(during: attempt) { return result }
             } catch let error as OperationError where error.needsRouting {
                 if let wait = error.leaseWait {
-                    (caller.routing.leaseWait, attempt.routing.leaseWait) = (wait, wait)
+                    caller.routing.leaseWait = wait
+                    attempt.routing.leaseWait = wait
                     deadline = wait.deadline + .milliseconds(stepMilliseconds(caller))
                 }
                 if let response = try await redirect(after: error, attempt, request) { return .response(response) }
@@ -72,7 +73,8 @@ extension MemoryOperations {
             retry.routing.hasKeptOutcome = true
             if keeper == fleetView.shardName { return .here(try await here(retry)) }
             var forwarded = request()
-            (forwarded.timeoutMilliseconds, forwarded.isPrompt) = (2 * stepMilliseconds(caller), true)
+            forwarded.timeoutMilliseconds = 2 * stepMilliseconds(caller)
+            forwarded.isPrompt = true
             guard caller.routing.confinedShard == nil, var response = try await forward(forwarded, to: keeper, retry)
             else { throw error }
             // The node that sent the request here accepts only an answer in this shard's name.

@@ -47,7 +47,10 @@ private struct SentCaller: Codable {
     init(_ caller: Caller, _ credential: Credential) {
         self.credential = WireBytes(credential.bytes)
         permissions = caller.permissions.rawValue
-        (address, name, claim, asAgent) = (caller.address, caller.name, caller.claim, caller.asAgent)
+        address = caller.address
+        name = caller.name
+        claim = caller.claim
+        asAgent = caller.asAgent
         consistency = caller.consistency == .linearizable ? nil : caller.consistency
         idempotencyKey = caller.idempotency?.key
         requestDigest = caller.idempotency.map { WireBytes($0.requestDigest) }
@@ -62,7 +65,9 @@ private struct SentCaller: Codable {
     /// Returns the caller without its identity.
     func unverified(client: (any WaitingClient)?) throws(OperationError) -> Caller {
         var caller = Caller(permissions: Access(rawValue: permissions), name: name, client: client)
-        (caller.address, caller.claim, caller.asAgent) = (address, claim, asAgent)
+        caller.address = address
+        caller.claim = claim
+        caller.asAgent = asAgent
         caller.consistency = consistency ?? .linearizable
         if let idempotencyKey, let requestDigest {
             caller.idempotency = Idempotency(key: idempotencyKey, requestDigest: requestDigest.bytes)

@@ -31,7 +31,8 @@ public final class SharedIndexClient: Sendable {
     private let failedAt = Mutex<ContinuousClock.Instant?>(nil)
 
     public init(shardsMax: Int, exchange: @escaping Exchange) {
-        (self.shardsMax, self.exchange) = (shardsMax, exchange)
+        self.shardsMax = shardsMax
+        self.exchange = exchange
     }
 
     package convenience init(_ endpoint: Endpoint, key: ModelAPIKey, shardsMax: Int) {

@@ -36,7 +36,8 @@ struct ClusterProfile: Codable, Sendable {
     }
 
     init(of operations: MemoryOperations) async {
-        let (service, fleet) = (operations.service, operations.service.fleet())
+        let service = operations.service
+        let fleet = operations.service.fleet()
         identity = service.clusterIdentity()
         settingsVersion = fleet?.settingsVersion ?? 0
         // A node routes by a map that it has only heard of, so a restored root must take that one too.

@@ -15,7 +15,8 @@ extension FleetCoordinator {
     /// Names a policy that holds in only a part of its subtree. It needs no leader, and the node serves all the same.
     public func policyProblem() async -> String? {
         var context = ReadContext(name: "policies")
-        (context.skipsOpenTransaction, context.isSmall) = (true, true)
+        context.skipsOpenTransaction = true
+        context.isSmall = true
         do throws(ServiceError) {
             return try await service.read(context, in: nil) { reader throws(StoreError) in
                 try reader.spanningPolicyProblem()

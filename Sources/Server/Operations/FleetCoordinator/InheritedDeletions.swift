@@ -25,7 +25,8 @@ struct TombstonesCall: ShardCall {
 extension FleetCoordinator {
     /// Does nothing if the shard owns a subtree under this map, or has owned none since the last copy.
     func inheritDeletions(of shard: String, under map: FleetMap) async throws(OperationError) {
-        let (fleet, epoch) = (try fleetView.requireFleet(), map.epoch(of: shard))
+        let fleet = try fleetView.requireFleet()
+        let epoch = map.epoch(of: shard)
         guard fleet.shard(named: shard) != nil, epoch > 0, !map.owners(within: nil).contains(shard),
             !fleet.recovery.inheritedEpochs.contains(epoch)
         else { return }

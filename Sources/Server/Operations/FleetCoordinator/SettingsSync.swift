@@ -63,8 +63,10 @@ struct CatchUpCall: ShardCall {
     var timeoutMilliseconds: Int?
 
     init(to root: FleetState, within milliseconds: Int) {
-        (version, timeoutMilliseconds) = (root.settingsVersion, milliseconds)
-        (rootIdentity, rootAddresses) = (root.ownShard?.identity ?? 0, root.ownShard?.addresses ?? [])
+        version = root.settingsVersion
+        timeoutMilliseconds = milliseconds
+        rootIdentity = root.ownShard?.identity ?? 0
+        rootAddresses = root.ownShard?.addresses ?? []
     }
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> NoReply {
@@ -100,7 +102,8 @@ extension FleetCoordinator {
     /// On the root, it reconciles the shards and their policies instead. Runs until the task is cancelled.
     public func followRoot(isLeader: @Sendable () -> Bool) async {
         let limitsStaleness = options.auth.keyStalenessSecondsMax != nil
-        var (isConfirmed, nextPolicyCheck) = (false, ContinuousClock.now)
+        var isConfirmed = false
+        var nextPolicyCheck = ContinuousClock.now
         while !Task.isCancelled {
             let next = ContinuousClock.now + .seconds(1)
             let wait = limitsStaleness && !isConfirmed ? 0 : Self.longPollMilliseconds

@@ -300,7 +300,8 @@ extension FleetCoordinator {
     ) async throws(OperationError) -> Stamped<[String]> {
         try await operations.authenticator.authorizeAdmin(caller)
         await confirmMembership()
-        let (old, identity) = (try fleetView.requireFleet(), service.clusterIdentity())
+        let old = try fleetView.requireFleet()
+        let identity = service.clusterIdentity()
         let name = old.shardName
         var warnings: [String] = []
         if !fleetView.isListed(in: old) {

@@ -8,7 +8,8 @@ extension FleetCoordinator {
         let divided = fleet.map.dividedSubtrees
         let calls = Dictionary(grouping: divided.map(\.pattern), by: fleet.map.owner).mapValues(StandardsCall.init)
         var sender = Caller.fleet
-        (sender.routing.skipsDownShards, sender.waitMillisecondsMax) = (true, MemoryOperations.lookupMilliseconds)
+        sender.routing.skipsDownShards = true
+        sender.waitMillisecondsMax = MemoryOperations.lookupMilliseconds
         var standards: [String: StoredStandard] = [:]
         for part in await operations.askEach(calls, as: { [sender] _ in sender }) {
             guard case .success(let reply) = part.reply else { continue }

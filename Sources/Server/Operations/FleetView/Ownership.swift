@@ -34,7 +34,8 @@ extension FleetView {
         of namespaces: @autoclosure () -> [String], taking seconds: Int = 0, _ caller: Caller
     ) throws(OperationError) {
         guard let fleet = service.fleet(), !caller.routing.hasKeptOutcome else { return }
-        let (namespaces, map) = (namespaces(), newestMap(of: fleet))
+        let namespaces = namespaces()
+        let map = newestMap(of: fleet)
         let owners = Set(namespaces.map(map.owner))
         guard owners.count <= 1 else { throw .acrossShards(owners, caller) }
         if let owner = owners.first, owner != fleet.shardName { throw .elsewhere(owner, taking: seconds) }
@@ -46,7 +47,8 @@ extension FleetView {
         ofRecords selections: @autoclosure () -> [RecordSelection], _ caller: Caller
     ) throws(OperationError) {
         guard let fleet = service.fleet(), !caller.routing.hasKeptOutcome else { return }
-        let (selections, map) = (selections(), newestMap(of: fleet))
+        let selections = selections()
+        let map = newestMap(of: fleet)
         let spaces = selections.filter { !$0.isPrefix }.map(\.space.namespace)
         let below = selections.filter(\.isPrefix).flatMap { caller.owners(within: ShardReach($0), in: map) }
         let owners = Set(spaces.map(map.owner) + below)

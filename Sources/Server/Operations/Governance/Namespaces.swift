@@ -96,7 +96,8 @@ extension MemoryOperations {
             throw OperationError(.conflict(problem))
         }
         try await requireHolder(of: IDSearch(.live, memoryID.map { [$0] } ?? []), writing: namespace, caller)
-        let (policy, now) = (try governance.map(Self.policy), now())
+        let policy = try governance.map(Self.policy)
+        let now = now()
         if policy?.requiresSignature == true { try await requireSignatures(caller) }
         if policy != nil, namespace == Grant.everywhere || namespace.hasSuffix("/**"),
             try await !hasLevel(FeatureLevel.history, caller)

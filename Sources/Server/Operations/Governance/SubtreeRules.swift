@@ -33,7 +33,8 @@ extension MemoryOperations {
         try fleetView.requireRoot(caller)
         try await authenticator.authorizeAdmin(caller)
         var command = SubtreeRuleCommand(SubtreeRule(prefix: try Self.prefix(of: pattern)))
-        (command.keepsPolicy, command.keepsRegions) = (governance == nil, regions == nil)
+        command.keepsPolicy = governance == nil
+        command.keepsRegions = regions == nil
         if let governance, !governance.isNull {
             command.rule.policy = try Self.policy(governance)
             command.rule.author = caller.effectiveAgentID

@@ -91,7 +91,8 @@ public final class LeaseTimer: Sendable {
         let reports = state.withLock { state -> [AgeLeasesCommand.Report] in
             guard let firstExpiry = state.firstExpiry, includingUnexpired || firstExpiry <= now else { return [] }
             return state.timings.values.compactMap { timing in
-                let (claim, age) = (timing.claim, UInt64(max(0, (now - timing.start) / .milliseconds(1))))
+                let claim = timing.claim
+                let age = UInt64(max(0, (now - timing.start) / .milliseconds(1)))
                 let isRecorded = includingUnexpired && age >= claim.ageMilliseconds + Self.recordedStepMilliseconds
                 guard isRecorded || age >= claim.ttlMilliseconds else { return nil }
                 return AgeLeasesCommand.Report(number: claim.number, version: claim.version, ageMilliseconds: age)

@@ -24,7 +24,8 @@ extension MemoryOperations {
     public func acquireLease(
         _ name: String, ttlSeconds: Int, waitSeconds: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Lease> {
-        let (name, ttlSeconds) = try (Self.leaseName(name), Self.leaseSeconds(ttlSeconds, "ttl_secs", atLeast: 1))
+        let name = try Self.leaseName(name)
+        let ttlSeconds = try Self.leaseSeconds(ttlSeconds, "ttl_secs", atLeast: 1)
         let deadline = try ContinuousClock.now + .seconds(Self.leaseSeconds(waitSeconds, "wait_secs", atLeast: 0))
         let ticket = caller.idempotency.map { $0.fingerprint(of: caller.effectiveAgentID) } ?? freshID()
         let wait = caller.routing.leaseWait ?? LeaseWait(ticket: ticket, deadline: deadline)
@@ -33,7 +34,10 @@ extension MemoryOperations {
             return try await acquireLease(name, ttlSeconds: ttlSeconds, continuing: wait, caller)
         } catch {
             var error = error
-            if error.needsRouting { (error.leaseWait, error.ownerSeconds) = (wait, waitSeconds) }
+            if error.needsRouting {
+                error.leaseWait = wait
+                error.ownerSeconds = waitSeconds
+            }
             throw error
         }
     }
@@ -41,7 +45,8 @@ extension MemoryOperations {
     private func acquireLease(
         _ name: String, ttlSeconds: UInt32, continuing wait: LeaseWait, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Lease> {
-        let (ticket, deadline) = (wait.ticket, wait.deadline)
+        let ticket = wait.ticket
+        let deadline = wait.deadline
         while true {
             let waits = ContinuousClock.now < deadline
             let committed = try await submit(
@@ -101,8 +106,10 @@ extension MemoryOperations {
     ) async throws(OperationError) -> (forApply: [LeaseCondition], ended: LeaseCondition?) {
         guard caller.leases.count > 1 else { return (caller.leases, nil) }
         let countMax = try await hasLevel(FeatureLevel.historyFixes, caller) ? CommandLimits.leasesMax : 1
-        var (forApply, reader) = ([caller.leases[0]], caller.detached)
-        (reader.deadline, reader.waitMillisecondsMax) = (caller.deadline, caller.waitMillisecondsMax)
+        var forApply = [caller.leases[0]]
+        var reader = caller.detached
+        reader.deadline = caller.deadline
+        reader.waitMillisecondsMax = caller.waitMillisecondsMax
         for lease in caller.leases.dropFirst() {
             if forApply.count < countMax, service.fleet()?.owns(lease.name) != false {
                 forApply.append(lease)
@@ -168,7 +175,8 @@ extension MemoryOperations {
     private func waitInLine(
         for name: String, ticket: String, until deadline: ContinuousClock.Instant, _ caller: Caller
     ) async throws(OperationError) {
-        var (lastChange, version) = (UInt64?.none, UInt64?.none)
+        var lastChange = UInt64?.none
+        var version = UInt64?.none
         var renewal = deadline
         while ContinuousClock.now < min(deadline, renewal), !fleetView.hasMoved(during: caller) {
             let change = service.lastLeaseChange()
@@ -183,7 +191,10 @@ extension MemoryOperations {
                 guard let (place, isFirst) = found.value, !isFirst,
                     place.ttlMilliseconds == LeaseClaim.placeMilliseconds
                 else { break }
-                if place.version != version { (version, renewal) = (place.version, .now + Self.placeRenewalInterval) }
+                if place.version != version {
+                    version = place.version
+                    renewal = .now + Self.placeRenewalInterval
+                }
             }
             guard await Task.pause(for: Self.placePollInterval) else { break }
             if caller.client?.hasLeft == true || caller.client?.isEnding == true { break }

@@ -59,7 +59,8 @@ extension MemoryOperations {
             correction.content = try await storedSpelling(
                 of: correction.creation(correcting: old), in: old.namespace, except: old.id, caller.afterBarrier)
         }
-        let (input, now) = (correction.creation(correcting: old), try await synchronizedNow())
+        let input = correction.creation(correcting: old)
+        let now = try await synchronizedNow()
         try check(input.validationError(at: now))
         if input.signature != nil { try await requireSignatures(caller) }
         let agentID = try agentID(of: caller)
@@ -73,7 +74,8 @@ extension MemoryOperations {
         // A text that was remembered for a limited time does not become permanent by a correction.
         var commandOptions = CommandOptions()
         if correction.tier == nil, old.tier == .long, let expiry = old.expiresAt, ShownMemory(old).hasDerivedTitle {
-            (store.expiresAt, commandOptions.explicitExpiryIDs) = (expiry, [store.id])
+            store.expiresAt = expiry
+            commandOptions.explicitExpiryIDs = [store.id]
         }
         if correction.tier == .long, store.expiresAt == nil { commandOptions.explicitExpiryIDs = [store.id] }
         var command = CorrectCommand(id: target.id, store: store, caller: agentID)
@@ -107,7 +109,8 @@ extension MemoryOperations {
         var input = CreateInput()
         input.content = correction.content
         input.deriveTitle()
-        let (agentID, now) = (try agentID(of: caller), try await synchronizedNow())
+        let agentID = try agentID(of: caller)
+        let now = try await synchronizedNow()
         let store = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID, scope: nil, caller)
         let command = CorrectCommand(id: "", store: store, caller: agentID)

@@ -166,7 +166,8 @@ extension MemoryOperations {
     private func submitAllSteps(
         of first: EraseRecordsCommand, _ caller: Caller
     ) async throws(OperationError) -> Committed {
-        var (command, sender) = (first, caller)
+        var command = first
+        var sender = caller
         while true {
             let committed = try await submit(.eraseRecords(command), sender, needs: .admin, at: synchronizedNow())
             guard case .unfinished(_, let cursor) = committed.outcome else { return committed }

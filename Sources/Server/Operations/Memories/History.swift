@@ -51,7 +51,10 @@ extension MemoryOperations {
         let result: Governed<Memory>
         var written: UInt64?
         switch committed.outcome {
-        case .updated(let memory): (result, written, fullID) = (.done(memory), memory.version, memory.id)
+        case .updated(let memory):
+            result = .done(memory)
+            written = memory.version
+            fullID = memory.id
         case .versionConflict(let current):
             throw OperationError(
                 .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)

@@ -47,7 +47,8 @@ extension MemoryOperations {
         let namespace = namespace ?? CreateInput().namespace
         try check(Validation.consolidation(ids, title: title, summary: summary, namespace: namespace))
         try await requireHolder(of: IDSearch(.live, ids), writing: namespace, caller)
-        let (agentID, now) = (try agentID(of: caller), now())
+        let agentID = try agentID(of: caller)
+        let now = now()
         let command = ConsolidateCommand(
             ids: ids, id: freshID(), title: title, summary: summary, namespace: namespace, tier: tier ?? .long,
             source: "consolidation", agentID: agentID, at: now.text)

@@ -36,7 +36,9 @@ extension MemoryOperations {
         }
         if metadata != [:] || !tags.isEmpty || ttlSeconds != nil {
             try await requireLevel(FeatureLevel.historyFixes, for: "remember with metadata, tags or ttl_secs", caller)
-            (input.metadata, input.tags, input.ttlSeconds) = (metadata, tags, ttlSeconds)
+            input.metadata = metadata
+            input.tags = tags
+            input.ttlSeconds = ttlSeconds
         }
         // Below this level, another spelling would give its lifetime to the stored text.
         if ttlSeconds == nil || service.featureLevel() >= FeatureLevel.facts {
@@ -44,7 +46,9 @@ extension MemoryOperations {
         }
         let isRespelled = input.content != Self.withoutBlankEnds(text)
         input.deriveTitle()
-        (input.namespace, input.source, input.tier) = (namespace, source, .long)
+        input.namespace = namespace
+        input.source = source
+        input.tier = .long
         let agentID = try self.agentID(of: caller)
         try check(input.validationError(at: self.now()))
         if let named = metadata[MetadataKey.author], named != .string(agentID) {

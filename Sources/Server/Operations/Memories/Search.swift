@@ -102,7 +102,8 @@ extension MemoryOperations {
             throw .invalid("later_facts cannot be combined with ranking=compat")
         }
         guard Self.utcOffsetsMinutes.contains(requested.utcOffsetMinutes) else {
-            let (first, last) = (Self.utcOffsetsMinutes.lowerBound, Self.utcOffsetsMinutes.upperBound)
+            let first = Self.utcOffsetsMinutes.lowerBound
+            let last = Self.utcOffsetsMinutes.upperBound
             throw .invalid("utc_offset_minutes must be \(first) to \(last), such as -480 for 8 hours behind UTC")
         }
         let caller = try reading(after: requested.writtenShards, caller)

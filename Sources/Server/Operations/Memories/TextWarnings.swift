@@ -25,8 +25,10 @@ public enum TextWarnings {
 
     /// Whether a correction has far fewer statements than the old text, or lacks the words of most of them.
     public static func dropsMost(of old: String, for new: String) -> Bool {
-        let (before, after) = (statements(in: old), statements(in: new))
-        let (count, kept) = (max(1, after.count), Set(after.joined()))
+        let before = statements(in: old)
+        let after = statements(in: new)
+        let count = max(1, after.count)
+        let kept = Set(after.joined())
         let dropped = before.count { 2 * $0.count(where: kept.contains) < $0.count }
         return 3 * new.utf8.count < 2 * old.utf8.count && 2 * count <= before.count || 3 * count <= before.count
             || before.count >= 3 && 2 * dropped > before.count

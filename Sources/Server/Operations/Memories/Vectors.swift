@@ -36,7 +36,8 @@ extension MemoryOperations {
         _ name: String, by embedding: EmbeddingService?, _ caller: Caller, reach: RecallReach? = nil,
         _ body: @escaping @Sendable (StoreReader, LateVectors, Moment) throws(StoreError) -> Value
     ) async throws(OperationError) -> Stamped<Value> {
-        let (stamp, now) = (try await barrier(caller.consistency, caller), now())
+        let stamp = try await barrier(caller.consistency, caller)
+        let now = now()
         func runQuery(_ late: LateVectors) async throws(OperationError) -> Stamped<Value> {
             try await read(name, caller, after: stamp, reach: reach) { (reader) throws(StoreError) in
                 try body(reader, late, now)

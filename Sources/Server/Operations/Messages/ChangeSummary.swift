@@ -69,7 +69,8 @@ extension MemoryOperations {
         after cursor: String, limit: Int, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[String]> {
         try await query("standard names", caller) { (reader, _) throws(StoreError) in
-            var (names, last) = ([String](), cursor)
+            var names = [String]()
+            var last = cursor
             while names.count < limit {
                 let page = try reader.standardBindings(after: last, limit: limit).map(\.namespace)
                 guard let end = page.last else { break }

@@ -116,7 +116,8 @@ extension MemoryOperations {
     public func standards(afterRecallIn namespace: String?, _ caller: Caller) async throws(OperationError) -> [Memory] {
         var caller = caller
         if fleetView.isInFleet {
-            (caller.routing.acceptsPartial, caller.waitMillisecondsMax) = (true, min(caller.waitMillisecondsMax, 3_000))
+            caller.routing.acceptsPartial = true
+            caller.waitMillisecondsMax = min(caller.waitMillisecondsMax, 3_000)
         } else {
             // A node's state only moves forward, so it is at least as fresh as it was for the recall.
             caller.consistency = .stale(ageMillisecondsMax: nil)

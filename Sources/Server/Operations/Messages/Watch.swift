@@ -101,7 +101,8 @@ public struct Watch: Sendable {
             var page = ShardChanges(position: start)
             let scan = try reader.scanChanges(after: start.number) { (change) throws(StoreError) in
                 if followsMoves, let handover = try change.handover(), reach.overlaps(handover.subtree) {
-                    (page.handover, page.handoverNumber) = (handover, change.number)
+                    page.handover = handover
+                    page.handoverNumber = change.number
                 } else if var seen = try reader.watched(change, in: namespaces) {
                     seen.before = nil
                     page.changes.append(seen)
@@ -120,7 +121,8 @@ public struct Watch: Sendable {
     private func read<Page: Sendable>(
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Page?
     ) async throws(OperationError) -> Page {
-        let (operations, caller) = (listener.operations, listener.caller)
+        let operations = listener.operations
+        let caller = listener.caller
         try operations.fleetView.requireListed()
         // There is no deadline, because a stream that has started can no longer be rejected.
         var context = ReadContext(client: caller.client, name: "watch")

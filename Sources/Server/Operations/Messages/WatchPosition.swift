@@ -14,7 +14,8 @@ public struct WatchPosition: Hashable, Sendable, CustomStringConvertible, Codabl
 extension WatchPosition {
     /// Parses the position of a fleet, which has one for each shard.
     static func list(parsing text: String) throws(OperationError) -> [WatchPosition] {
-        let (bytes, length) = (Array(text.utf8), 32)
+        let bytes = Array(text.utf8)
+        let length = 32
         guard bytes.count > length, bytes.count % length == 0 else { return [try WatchPosition(parsing: text)] }
         return try stride(from: 0, to: bytes.count, by: length).map { start throws(OperationError) in
             try WatchPosition(parsing: String(decoding: bytes[start..<start + length], as: UTF8.self))

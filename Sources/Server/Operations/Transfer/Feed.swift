@@ -44,7 +44,8 @@ extension MemoryOperations {
     private func readFeed(_ query: FeedQuery, _ caller: Caller) async throws(OperationError) -> Stamped<FeedPage> {
         // After the barrier, this node's state is at least as new as any that a page has been read from.
         let stamp = try await barrier(.linearizable, caller)
-        let (cluster, now) = (try await waitForWatchedCluster(caller), now())
+        let cluster = try await waitForWatchedCluster(caller)
+        let now = now()
         var page = try await read("feed", caller, after: stamp) { (reader) throws(StoreError) in
             try reader.feed(query, cluster: cluster, nowNanoseconds: now.nanoseconds)
         }

@@ -217,7 +217,8 @@ extension MemoryOperations {
         of batch: ImportBatch, and records: [StoredRecord], _ caller: Caller
     ) async throws(OperationError) {
         guard fleetView.isInFleet else { return }
-        let (rows, rest) = (batch.rows, batch.rest)
+        let rows = batch.rows
+        let rest = batch.rest
         var namespaces = rows.memories.map(\.memory.namespace) + rows.archived.map(\.memory.namespace)
         namespaces += rows.standards.map(\.namespace) + rest.requests.map(\.pending.namespace)
         namespaces += rest.subscriptions.compactMap(\.namespaceFilter) + records.map(\.space.namespace)

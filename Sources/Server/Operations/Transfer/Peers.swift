@@ -42,7 +42,8 @@ extension MemoryOperations {
         if let field = push.tooLongField {
             throw .invalid("sync_push limited to \(PeerPush.itemsMax) \(field) per request")
         }
-        let (claimed, now) = (caller.name?.nonEmpty, now())
+        let claimed = caller.name?.nonEmpty
+        let now = now()
         try check(claimed.flatMap(Validation.agentID), of: "x-agent-id")
         try check(push.storeID.flatMap(Validation.agentID), of: "sender_store_id")
         var push = push
@@ -96,7 +97,8 @@ extension MemoryOperations {
     /// Returns the status of each peer. The result is empty if there are no peers or the read fails.
     public func peerViews(_ caller: Caller) async -> [PeerView] {
         guard let peers else { return [] }
-        let (records, now) = (peers.health.all, now())
+        let records = peers.health.all
+        let now = now()
         return await readIfPossible("peers", caller) { (reader) throws(StoreError) in
             try reader.peers().map { (peer) throws(StoreError) in
                 let backlog = try reader.changeCount(after: peer.acked)

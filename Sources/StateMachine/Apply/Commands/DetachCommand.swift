@@ -48,7 +48,10 @@ extension ApplyContext {
     /// Forgets the fleet and its moves, so that the store can found another. The version clock keeps its offset.
     fileprivate func leaveFleet() throws(StoreError) {
         if var part = try database.movePart() {
-            (part.move.number, part.move.phase, part.isFinished, part.removedThrough) = (0, .aborted, true, nil)
+            part.move.number = 0
+            part.move.phase = .aborted
+            part.isFinished = true
+            part.removedThrough = nil
             try save(part)
         }
         while case let keys = try firstStagedKeys(), !keys.isEmpty {

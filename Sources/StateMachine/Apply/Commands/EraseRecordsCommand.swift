@@ -110,7 +110,8 @@ public struct EraseRecordsCommand: CommandDefinition {
 
     /// The changes keep their version and normally their space, by which a watcher can still tell which record is gone.
     private func removeKeysFromChanges(through version: Int64, in context: ApplyContext) throws(StoreError) {
-        let (range, blank) = (selection.range, blankSpace)
+        let range = selection.range
+        let blank = blankSpace
         let numbers = try context.rows(
             "SELECT number FROM changes WHERE namespace >= ?1 AND namespace < ?2 AND \(Change.isOfRecordSQL) ORDER BY 1",
             namespaceBounds

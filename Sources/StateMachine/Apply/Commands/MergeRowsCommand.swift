@@ -32,7 +32,8 @@ extension ApplyContext {
         for imported in command.rows.memories where try allows(imported: imported.memory, &report) {
             try merge(attributed(imported.memory, at: command.rows.at), command.rule, at: command.rows.at, &report)
         }
-        var (rows, extras) = (command.rows, extras)
+        var rows = command.rows
+        var extras = extras
         try removeForbiddenRows(&rows, &extras, &report)
         if let extras {
             try importExtras(extras, with: rows, &report)

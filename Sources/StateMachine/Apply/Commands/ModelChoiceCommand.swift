@@ -35,7 +35,8 @@ public enum ModelChoiceCommand: CommandDefinition {
             return outcome
         case .clear:
             guard context.models.current != nil || context.models.next != nil else { return .counted(0) }
-            (context.models.current, context.models.next) = (nil, nil)
+            context.models.current = nil
+            context.models.next = nil
             try context.writeModelChoice()
             try context.noteSetting(.model)
             return .counted(1)

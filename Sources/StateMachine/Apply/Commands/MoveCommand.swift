@@ -127,7 +127,9 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         guard var move = try database.move(number), move.state == .running else { return .counted(0) }
         move.state = problems.isEmpty ? .done : .aborted
-        (move.problems, move.warnings, move.endedNanoseconds) = (problems, warnings, entry.time)
+        move.problems = problems
+        move.warnings = warnings
+        move.endedNanoseconds = entry.time
         try update(.moves, [.unsigned(number), move.stored])
         var state = fleet
         state.map = newMap(move.plan) ?? fleet.map

@@ -198,9 +198,11 @@ extension ApplyContext {
 
     fileprivate func keepRows(of part: inout MovePart, _ fleet: FleetState) throws(StoreError) {
         if part.isUndecided { part.abort(because: [Move.restoreProblem(of: part.move.source)]) }
-        (part.isFinished, part.removedThrough) = (true, nil)
+        part.isFinished = true
+        part.removedThrough = nil
         var state = fleet
-        (state.hasStrayRows, state.lastStrayItem) = (true, nil)
+        state.hasStrayRows = true
+        state.lastStrayItem = nil
         try keepStrayRows(of: &state)
         try save(state)
     }

@@ -129,16 +129,22 @@ public enum RecoveryCommand: CommandDefinition {
 
     private static func list(_ root: Shard, in fleet: inout FleetState, _ context: ApplyContext) throws(StoreError) {
         var recovery = ShardRecovery()
-        (recovery.takenInIndex, recovery.keepsStrayRows) = (context.index, fleet.recovery.keepsStrayRows)
-        (recovery.awaited, recovery.unmerged) = (fleet.otherShardNames, fleet.otherShardNames)
+        recovery.takenInIndex = context.index
+        recovery.keepsStrayRows = fleet.recovery.keepsStrayRows
+        recovery.awaited = fleet.otherShardNames
+        recovery.unmerged = fleet.otherShardNames
         recovery.upgradedAfterMove = fleet.recovery.upgradedAfterMove
         recovery.recoveredMapVersion = fleet.map.version
         recovery.knownVersion = fleet.settingsVersion
         // The time in microseconds lies above the versions of former roots, including those that no shard has reported.
         let highest = min(max(fleet.settingsVersion, fleet.recovery.replacedVersion), 1 << 62)
         recovery.firstVersion = max(highest + versionGap, UInt64(max(0, context.entry.time / 1_000)))
-        (fleet.recovery, fleet.settingsVersion, fleet.unfinishedSettings) = (recovery, recovery.firstVersion, nil)
-        (fleet.move, fleet.hasStrayRows, fleet.lastStrayItem) = (nil, true, nil)
+        fleet.recovery = recovery
+        fleet.settingsVersion = recovery.firstVersion
+        fleet.unfinishedSettings = nil
+        fleet.move = nil
+        fleet.hasStrayRows = true
+        fleet.lastStrayItem = nil
         fleet.list(root)
         // A page that a concurrent attempt has fetched would list the former root again.
         fleet.adoptedPages += 1

@@ -56,7 +56,10 @@ public struct RememberCommand: CommandDefinition {
         if context.meta.has(.historyFixes), isRequired || known.expiresAt == nil {
             var update = UpdateCommand(id: known.id, priority: pins ? store.priority : nil, at: store.at)
             update.expiresAt = store.expiresAt
-            if known.expiresAt != nil, store.expiresAt == nil { (update.tier, update.expiresAt) = (.long, "") }
+            if known.expiresAt != nil, store.expiresAt == nil {
+                update.tier = .long
+                update.expiresAt = ""
+            }
             // Sending the text again gives the memory a new date.
             if store.expiresAt != nil { update.content = known.content }
             if try context.allowsAtOnce(update, of: known) || isRequired {

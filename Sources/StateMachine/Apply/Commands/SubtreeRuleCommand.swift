@@ -38,7 +38,10 @@ public struct SubtreeRuleCommand: CommandDefinition {
         }
         let old = context.subtreeRules[rule.prefix]
         var new = rule
-        if keepsPolicy { (new.policy, new.author) = (old.policy, old.author) }
+        if keepsPolicy {
+            new.policy = old.policy
+            new.author = old.author
+        }
         if keepsRegions { new.regions = old.regions }
         if old.isEmpty {
             guard !new.isEmpty else { return .counted(0) }

@@ -105,7 +105,8 @@ extension ApplyContext {
             return .versionConflict(current: existing.memory)
         }
         var updated = existing.memory
-        (updated.title, updated.namespace) = (command.title ?? updated.title, command.namespace ?? updated.namespace)
+        updated.title = command.title ?? updated.title
+        updated.namespace = command.namespace ?? updated.namespace
         if command.title != nil || command.namespace != nil {
             try freeTitle(updated.namespace, updated.title, at: command.at, sparing: [updated.id])
         }
@@ -183,7 +184,8 @@ extension ApplyContext {
     private func applyRevertedFields(of command: UpdateCommand, to memory: inout Memory) throws(StoreError) {
         memory.tier = command.tier ?? memory.tier
         if let old = try revertedState(of: memory.id) {
-            (memory.source, memory.createdAt) = (old.source, old.createdAt)
+            memory.source = old.source
+            memory.createdAt = old.createdAt
         }
         memory.metadata = command.metadata ?? memory.metadata
         if let expiry = command.expiresAt { memory.expiresAt = expiry.isEmpty ? nil : expiry }

@@ -104,7 +104,8 @@ private struct StepRunner {
     }
 
     private mutating func firstRecord(in space: RecordSpace, descending: Bool) throws(StoreError) -> StoredRecord? {
-        var (found, examined) = (StoredRecord?.none, examinedRows)
+        var found = StoredRecord?.none
+        var examined = examinedRows
         let range = RecordRange(space, isPrefix: false)
         try context.database.scanRecords(in: range, at: context.entry.time, descending: descending) { record, isLive in
             if isLive { found = record } else { examined += 1 }

@@ -158,7 +158,8 @@ extension Database {
                 guard let record = try recordRow(version: version, at: .min)?.record,
                     scope.contains(record.space.namespace)
                 else { continue }
-                let (number, path) = (Value.integer(version), Value.blob(record.space.path))
+                let number = Value.integer(version)
+                let path = Value.blob(record.space.path)
                 if try !visit(ItemKey(kind: .record, namespace: number, position: path, id: record.key)) {
                     return false
                 }

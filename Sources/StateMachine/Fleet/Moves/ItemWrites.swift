@@ -55,7 +55,8 @@ extension ApplyContext {
     }
 
     private func stageVersion(_ item: MovedItem) throws(StoreError) {
-        let (key, columns) = (item.key, ChangeColumns.self)
+        let key = item.key
+        let columns = ChangeColumns.self
         let present = try database.historyRows(of: key)
         guard present.count != item.rows.count else {
             // A change never changes, except that it loses its text.
@@ -132,7 +133,8 @@ extension ApplyContext {
         case Table.keySubscriptions.number: subscriptionsCheckNanoseconds = .min
         case Table.deadLetters.number:
             // No change has a negative number, so a retry cannot deliver another event of this shard instead.
-            (values[1], values[6]) = (.integer(min(values[1].asInteger, 0 &- values[1].asInteger)), .integer(0))
+            values[1] = .integer(min(values[1].asInteger, 0 &- values[1].asInteger))
+            values[6] = .integer(0)
             while meta.has(.historyFixes), try has(table, key: [values[0], values[1]]) {
                 values[1] = .integer(values[1].asInteger &- 1)
             }
@@ -234,5 +236,10 @@ extension ApplyContext {
 
 /// The positions of columns in a row of `Table.versionedChanges`.
 package enum ChangeColumns {
-    package static let (kind, origin, detail, before, title, namespace) = (2, 4, 7, 8, 9, 10)
+    package static let kind = 2
+    package static let origin = 4
+    package static let detail = 7
+    package static let before = 8
+    package static let title = 9
+    package static let namespace = 10
 }

@@ -28,7 +28,8 @@ extension StoreReader {
         guard database.has(.changeStream) else { return ChangePage(changes: [], end: number, last: 0) }
         let removed = try database.integer("SELECT \(database.streamStartSQL(includingRecords: includesRecords))")
         let last = try database.lastChangeNumber()
-        let (start, limit) = (max(number, removed), StoreReader.limit(limit))
+        let start = max(number, removed)
+        let limit = StoreReader.limit(limit)
         let found = try database.rows(
             """
             SELECT \(database.changeColumns(before: onlyAnnounced ? "NULL" : "before")) FROM changes

@@ -21,7 +21,10 @@ extension StoreReader {
         position.nanoseconds = max(position.nanoseconds, nowNanoseconds)
         let model = try feedModel()
         let modelHash = FeedPosition.hash([model ?? ""])
-        if position.model != modelHash { (position.model, position.vector) = (modelHash, .init()) }
+        if position.model != modelHash {
+            position.model = modelHash
+            position.vector = .init()
+        }
         var builder = FeedPageBuilder(
             self, query, withheld, FeedPage(position: position, restart: restart, model: model))
         return try builder.finish()
@@ -151,7 +154,8 @@ private struct FeedPageBuilder {
 
     /// A page ends only at a link that it delivers, because the range and the position must not name a hidden one.
     private mutating func walkLinks(after start: LinkKey?) throws(StoreError) -> Bool {
-        var (last, count) = (start, 0)
+        var last = start
+        var count = 0
         while case let links = try reader.wholeLinks(after: last, limit: query.limit), !links.isEmpty {
             for link in links where try isShown(link.key) {
                 add(link)
@@ -187,7 +191,8 @@ private struct FeedPageBuilder {
     private mutating func add(_ change: Change) throws(StoreError) {
         switch change.kind {
         case .stored, .restored, .deleted, .archived, .expired, .recalled, .movedIn, .movedOut:
-            let (isInReach, wasInReach) = (canSee(change.place), canSee(change.otherPlace))
+            let isInReach = canSee(change.place)
+            let wasInReach = canSee(change.otherPlace)
             guard let header = try reader.header(id: change.id), isShown(header) else {
                 if isInReach || wasInReach { addGone(change.id) }
                 return

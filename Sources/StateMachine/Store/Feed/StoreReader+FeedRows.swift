@@ -59,7 +59,8 @@ extension StoreReader {
 
     /// Returns the distinct words under which the full-text index has these texts, or looks for them.
     public func indexedWords(in texts: [String], isQuery: Bool = false) -> [String] {
-        var (words, known) = ([String](), Set<String>())
+        var words = [String]()
+        var known = Set<String>()
         for var text in texts {
             _ = text.withUTF8 { bytes in
                 database.segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: isQuery ? .query : .document) {

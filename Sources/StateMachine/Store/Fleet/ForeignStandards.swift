@@ -70,7 +70,8 @@ extension SubtreeRule {
     public func adopting(_ standard: StoredStandard?) -> SubtreeRule? {
         guard let bound = BoundPolicy(name: pattern, standard: standard?.memory) else { return nil }
         var rule = self
-        (rule.policy, rule.author) = (bound.rules, bound.owner)
+        rule.policy = bound.rules
+        rule.author = bound.owner
         return rule
     }
 }

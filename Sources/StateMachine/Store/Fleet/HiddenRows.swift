@@ -72,7 +72,8 @@ extension StoreReader {
             let sql = "SELECT path FROM record_spaces WHERE path >= ?1 AND path < ?2 ORDER BY path"
             try database.scan(sql, [.blob(range.lower), .blob(range.upper)]) { row in
                 let space = RecordSpace(path: row.blob(0))
-                let (isHidden, own) = (!fleet.owns(space.namespace), RecordRange(space, isPrefix: false))
+                let isHidden = !fleet.owns(space.namespace)
+                let own = RecordRange(space, isPrefix: false)
                 if isHidden, isInRun { runs[runs.count - 1].upper = own.upper } else if isHidden { runs.append(own) }
                 isInRun = isHidden
                 return true

@@ -32,7 +32,8 @@ public struct MoveBatch: Sendable {
     fileprivate init(
         _ reader: StoreReader, _ part: MovePart, in fleet: FleetState, from start: Position, itemsMax: Int
     ) throws(StoreError) {
-        let (database, scope) = (reader.database, MoveScope(part.move.subtree, in: fleet, isOwned: true))
+        let database = reader.database
+        let scope = MoveScope(part.move.subtree, in: fleet, isOwned: true)
         move = part.move.number
         counters = try MoveCounters(database, appliedIndex: reader.appliedIndex)
         let erasureSQL = "SELECT 1 FROM erasures WHERE entry_index > ?1"
@@ -68,7 +69,8 @@ public struct MoveBatch: Sendable {
 
     /// Returns the pages that make the target's copies in this range equal to the items, in the order of sending.
     public func pages(for differences: MoveDifferences, itemsMax: Int) -> [MovePageCommand] {
-        var (pages, bytes) = ([MovePageCommand](), 0)
+        var pages = [MovePageCommand]()
+        var bytes = 0
         func makeRoom(for size: Int) {
             let count = pages.last.map { $0.removals.count + $0.items.count } ?? .max
             if count >= min(itemsMax, Self.pageItemsMax) || bytes + size > Self.pageBytesMax {
@@ -217,7 +219,8 @@ extension StoreReader {
         var differences = MoveDifferences(pages: part.pages)
         var positions: [[UInt8]: Int] = [:]
         for (position, entry) in source.entries.enumerated() { positions[entry.key.encoded] = position }
-        var (isEqual, surplusBytes) = (source.entries.map { _ in false }, 0)
+        var isEqual = source.entries.map { _ in false }
+        var surplusBytes = 0
         func bound(_ key: ItemKey?, or kind: Int64) -> [Value] {
             key?.values ?? Array(repeating: .integer(kind), count: 5)
         }
@@ -267,7 +270,8 @@ extension StoreReader {
     public func survey(_ move: LocalMove, under map: FleetMap) throws(StoreError) -> MoveSurvey {
         guard var fleet else { return MoveSurvey() }
         fleet.map = map
-        let (scope, after) = (MoveScope(move.subtree, in: fleet, isOwned: true), move.applied(to: map))
+        let scope = MoveScope(move.subtree, in: fleet, isOwned: true)
+        let after = move.applied(to: map)
         var survey = MoveSurvey()
         for kind in ItemKind.copied(from: database) {
             let count = try database.countRows(of: kind, in: scope)

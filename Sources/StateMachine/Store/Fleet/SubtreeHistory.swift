@@ -3,10 +3,13 @@
 extension StoreReader {
     /// Returns the command that gives another cluster this one's limits.
     public func limitsCommand() throws(StoreError) -> CapacityCommand {
-        let (limits, capacity) = try (retention(), capacity())
+        let limits = try retention()
+        let capacity = try capacity()
         var command = CapacityCommand()
-        (command.outcomes, command.outcomeBytes) = (capacity.outcomes, capacity.outcomeBytes)
-        (command.streamChanges, command.historyBytes) = (capacity.streamChanges, limits.chosenTextBytes)
+        command.outcomes = capacity.outcomes
+        command.outcomeBytes = capacity.outcomeBytes
+        command.streamChanges = capacity.streamChanges
+        command.historyBytes = limits.chosenTextBytes
         command.retention.historySeconds = limits.historySeconds
         command.retention.auditSeconds = limits.auditSeconds
         command.retention.textBytesPerNamespace = limits.textBytesPerNamespace

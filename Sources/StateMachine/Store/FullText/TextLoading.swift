@@ -18,11 +18,13 @@ extension StoreReader {
                 "SELECT title, content, tags, row FROM memories WHERE row > ?1 ORDER BY row")
             defer { rows.reset() }
             try rows.bind(1, loaded)
-            var (texts, bytes) = ([TokenSequence](), 0)
+            var texts = [TokenSequence]()
+            var bytes = 0
             let wantsTexts = index.rowTexts.heapBytes > 0 || index.statistics.wasPreloaded
             let snapshot = wantsTexts && index.rowTexts.hasRoom ? snapshotRowCache : nil
             while try rows.step() {
-                let (text, row) = (TokenSequence(rows, segmenter), rows.int64(3))
+                let text = TokenSequence(rows, segmenter)
+                let row = rows.int64(3)
                 if let snapshot, let packed = snapshot[row],
                     snapshot.directory.namespaces[packed.namespace].rows <= Reach.rowsMax
                 {

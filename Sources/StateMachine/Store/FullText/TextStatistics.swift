@@ -105,7 +105,8 @@ final class TextStatistics: Sendable {
     /// Drops the recent edits and the posting lists, which hold the hashes of removed texts.
     func removeEdits() {
         state.withLock { state in
-            (state.recent, state.recentBytes) = ([], 0)
+            state.recent = []
+            state.recentBytes = 0
             state.postings = PostingLists()
             state.indexes = state.indexes.upperBound...state.indexes.upperBound
         }

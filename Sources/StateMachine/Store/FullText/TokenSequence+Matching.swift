@@ -6,7 +6,8 @@ extension TokenSequence {
 
     /// Returns nil for a text without tokens, which matches nothing.
     static func phrase(_ text: String, _ segmenter: TextSegmenter) -> Phrase? {
-        var (text, phrase) = (text, Phrase())
+        var text = text
+        var phrase = Phrase()
         _ = text.withUTF8 { bytes in
             segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: .query) { token, _ in
                 phrase.append(hash(token))

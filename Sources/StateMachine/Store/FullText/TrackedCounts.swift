@@ -24,7 +24,8 @@ struct TrackedCounts {
     func rows(with phrases: [TokenSequence.Phrase]) -> Int? { groups[Self.key(phrases)]?.rows }
 
     mutating func track(_ phrases: [TokenSequence.Phrase], rows: Int, bytesMax: Int) {
-        let (key, group) = (Self.key(phrases), Group(phrases: phrases, rows: rows))
+        let key = Self.key(phrases)
+        let group = Group(phrases: phrases, rows: rows)
         guard groups[key] == nil, phrases.joined().count <= Self.tokensPerGroupMax else { return }
         insert(group, key: key)
         guard heapBytes > bytesMax else { return }

@@ -25,7 +25,10 @@ public struct UndoQuery: Sendable {
         let isRegistered: Bool?
 
         public init(agentID: String, permit: Permit?, now: String, isRegistered: Bool?) {
-            (self.agentID, self.permit, self.now, self.isRegistered) = (agentID, permit, now, isRegistered)
+            self.agentID = agentID
+            self.permit = permit
+            self.now = now
+            self.isRegistered = isRegistered
         }
     }
 

@@ -16,7 +16,9 @@ struct UndoPlanner {
     private(set) var order: [[UInt8]: Int] = [:]
 
     init(_ query: UndoQuery, for executor: UndoQuery.Executor, _ reader: StoreReader) throws(StoreError) {
-        (self.reader, self.query, self.executor) = (reader, query, executor)
+        self.reader = reader
+        self.query = query
+        self.executor = executor
         context = try ApplyContext(evaluatingOn: reader.database)
         context.entry.caller = executor.agentID
         context.entry.auth.permit = executor.permit
@@ -39,7 +41,8 @@ struct UndoPlanner {
             var decision = try evaluate(step)
             if step.action == .delete, decision != .allow {
                 let asOwner = try evaluate(step, with: .undoingStore)
-                (step.isAsOwner, decision) = (asOwner != decision, asOwner)
+                step.isAsOwner = asOwner != decision
+                decision = asOwner
             }
             if case .deny(let reason) = decision {
                 step.action = .skip(reason: reason)
@@ -72,7 +75,8 @@ struct UndoPlanner {
     {
         context.entry.options = options
         context.entry.options.viewingNamespace = reader.viewingNamespace
-        let (id, current) = (step.last.id, step.last.version)
+        let id = step.last.id
+        let current = step.last.version
         var action = GovernedCommand.Action.delete(DeleteCommand(id: id, expectedVersion: current))
         var refusal: Outcome?
         if case .revert(let version) = step.action {

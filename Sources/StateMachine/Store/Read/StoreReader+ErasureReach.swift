@@ -9,7 +9,8 @@ extension StoreReader {
     /// - Returns: The given and the found ids, each with whether it still has a text which this reader may see.
     public func derivedIDs(from ids: [String]) throws(StoreError) -> [String: Bool] {
         var children = try derivations()
-        var (waiting, seen) = (ids, Set(ids))
+        var waiting = ids
+        var seen = Set(ids)
         while let parent = waiting.popLast() {
             var found = try (children.removeValue(forKey: parent) ?? []) + summaries(replacing: parent)
             // An earlier text is archived under the id with a suffix, and may have been restored under it.
@@ -106,7 +107,8 @@ extension StoreReader {
         of selection: RecordSelection, at now: Int64
     ) throws(StoreError) -> (count: Int, similar: [RecordSpace]) {
         func folded(_ path: [UInt8]) -> [UInt8] { path.map { $0 == UInt8(ascii: "/") ? 0 : ASCIIFold.lowercased($0) } }
-        let (range, wanted) = (selection.range, folded(selection.space.path))
+        let range = selection.range
+        let wanted = folded(selection.space.path)
         let count = try database.countRecords(in: range, at: now).live
         let includesLowerSpaces = selection.isPrefix || count == 0
         var similar: [RecordSpace] = []

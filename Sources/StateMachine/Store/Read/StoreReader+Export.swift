@@ -38,7 +38,10 @@ private struct ExportSource: Sendable {
 
     static func cursor(_ sources: ArraySlice<ExportSource>, after last: [Value] = []) -> RowCursor<ExportedRow> {
         RowCursor { (reader, bytesMax) throws(StoreError) in
-            var (rows, bytes, left, last) = ([ExportedRow](), 0, sources, last)
+            var rows = [ExportedRow]()
+            var bytes = 0
+            var left = sources
+            var last = last
             while let source = left.first {
                 let statement = try source.statement(after: last, reader)
                 defer { statement.reset() }
@@ -139,7 +142,9 @@ extension StoreReader {
             let row = ArchivedMemory(statement)
             return object(row.memory, at: row.archivedAt, reason: row.reason)
         }
-        (expired.table, expired.columns, expired.key) = ("memories", MemoryRow.columns, ["row"])
+        expired.table = "memories"
+        expired.columns = MemoryRow.columns
+        expired.key = ["row"]
         // The unary plus disables the expiry index. Otherwise SQLite would collect all expired rows again for every
         // chunk.
         expired.parts.require("+expires_at <= ?", .text(now))

@@ -265,7 +265,8 @@ struct FirstSteps {
     mutating func add(_ step: GraphStep) -> Bool {
         if let last, !GraphStep.isBefore(step, last) {
             // Target and relation are compared as one text, so a longer target can sort before its prefix.
-            let (target, lastTarget) = (step.targetID.utf8, last.targetID.utf8)
+            let target = step.targetID.utf8
+            let lastTarget = last.targetID.utf8
             return GraphStep.isBeforeIgnoringTarget(step, last)
                 ?? (target.starts(with: lastTarget) || target.lexicographicallyPrecedes(lastTarget))
         }

@@ -156,7 +156,8 @@ extension StoreReader {
     public func standard(of namespace: String) throws(StoreError) -> NamespaceStandard? {
         let namespace = storedSpelling(namespace)
         guard let binding = try binding(of: namespace), try canSeeStandard(of: namespace) else { return nil }
-        let (id, memory) = (binding.memoryID, binding.memory)
+        let id = binding.memoryID
+        let memory = binding.memory
         // A standard is visible from every namespace that inherits it, regardless of the memory's own scope.
         if let viewingNamespace, let memory, !canSee(memory),
             try !standardChain(of: viewingNamespace).contains(namespace)

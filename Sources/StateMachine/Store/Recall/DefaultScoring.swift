@@ -122,7 +122,9 @@ struct DefaultScoring {
         let position: Int
 
         init(_ candidate: RecallCandidate, at position: Int) {
-            (score, row, self.position) = (candidate.score, candidate.row, position)
+            score = candidate.score
+            row = candidate.row
+            self.position = position
         }
 
         static func < (left: SortKey, right: SortKey) -> Bool {

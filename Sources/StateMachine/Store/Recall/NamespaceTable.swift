@@ -49,7 +49,8 @@ struct NamespaceTable: Sendable {
         var found = ranges.compactMap { number(of: $0.root) }
         for range in ranges where range.isSubtree {
             // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
-            let (start, end) = (range.root + "/", range.root + "0")
+            let start = range.root + "/"
+            let end = range.root + "0"
             found += byBytes.numbers(after: { precedes($0, start) }, through: { precedes($0, end) })
         }
         found.sort()

@@ -64,7 +64,8 @@ extension RecallResult {
                 if query.isForTable {
                     cost = min(cost, hit.tableTokens(withSnippet: query.wantsPassages))
                 } else if query.wantsPassages, tokensUsed + cost > budget, let passage = hit.passage {
-                    (hit.memory.content, hit.isContentTruncated) = (passage, true)
+                    hit.memory.content = passage
+                    hit.isContentTruncated = true
                     cost = hit.tokens
                 }
             }

@@ -46,7 +46,8 @@ struct Relevance {
 
     init(of query: RecallQuery, terms: RecallTerms? = nil, _ segmenter: TextSegmenter) {
         self.segmenter = segmenter
-        (isPrompt, isModelEnglish) = (query.isPrompt == true, query.isModelEnglish == true)
+        isPrompt = query.isPrompt == true
+        isModelEnglish = query.isModelEnglish == true
         isQueryUnreadable = isModelEnglish && query.isInOtherScript
         let all = (terms ?? RecallTerms(query.context, segmenter)).terms
         let countsTopics = isPrompt || (isQueryUnreadable && all.count > Self.keywordTermsMax)
@@ -68,7 +69,8 @@ struct Relevance {
     private func value(of hit: RecallHit) -> Double {
         let cosine = isUnreadable(hit.memory) ? nil : hit.parts.cosine
         let time = hit.parts.isFromPeriod ? Self.period : 0
-        var (meaning, shared) = (cosine ?? 0, 0.0)
+        var meaning = cosine ?? 0
+        var shared = 0.0
         if isPrompt, cosine != nil {
             // Most words of a prompt describe the task, so their number counts and not their share.
             let count = words.matcher.count(in: hit.memory.title + " " + hit.memory.content.prefix(Self.countedLength))

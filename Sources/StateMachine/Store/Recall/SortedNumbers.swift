@@ -21,7 +21,8 @@ struct SortedNumbers: Sendable {
     /// Returns the numbers for which `isBeforeEnd` holds and `isBeforeStart` does not, in order.
     func numbers(after isBeforeStart: (UInt32) -> Bool, through isBeforeEnd: (UInt32) -> Bool) -> [UInt32] {
         guard !runs.isEmpty else { return [] }
-        let (start, end) = (position(after: isBeforeStart), position(after: isBeforeEnd))
+        let start = position(after: isBeforeStart)
+        let end = position(after: isBeforeEnd)
         var found: [UInt32] = []
         for run in start.run...end.run {
             found += runs[run][(run == start.run ? start.offset : 0)..<(run == end.run ? end.offset : runs[run].count)]
@@ -36,7 +37,8 @@ struct SortedNumbers: Sendable {
 
     /// Finds by binary search how many of the first `count` indexes satisfy `holds`.
     private static func prefixLength(of count: Int, where holds: (Int) -> Bool) -> Int {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if holds(middle) { low = middle + 1 } else { high = middle }

@@ -32,7 +32,8 @@ extension StoreReader {
     func bestMatches(
         _ match: PhraseQuery, _ conditions: QueryParts, wanted: RecallQuery, by formula: Formula, now: String
     ) throws(StoreError) -> [ScoredMatch] {
-        let (limit, now) = (Int(Self.limit(wanted.limit)), basis?.now ?? now)
+        let limit = Int(Self.limit(wanted.limit))
+        let now = basis?.now ?? now
         let metadataScore =
             formula == .search
             ? "\(Self.weights) + \(Self.recency)"

@@ -35,7 +35,8 @@ enum TopicWords {
     static func terms(of text: String, _ segmenter: TextSegmenter) -> [RecallTerms.Term] {
         let foreign = NonEnglishQuery.contentWords(of: text)
         return RecallTerms(foreign ?? text, segmenter).terms.filter { term in
-            let (word, scalars) = (term.word, term.word.unicodeScalars)
+            let word = term.word
+            let scalars = term.word.unicodeScalars
             if word.utf8.count < 2 || general.contains(word) || RecallTerms.stopWords.contains(word) { return false }
             if scalars.contains(where: { hiragana.contains($0) || particles.contains($0) }) { return false }
             return foreign == nil || !NonEnglishQuery.isStopWord(word)

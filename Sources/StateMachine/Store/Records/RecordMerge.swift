@@ -4,7 +4,8 @@ extension RecordQuery {
     /// The read that each of several shards answers. Any of them may have all the results up to the page's end.
     public var ofEachShard: RecordQuery {
         var query = self
-        (query.limit, query.cursor.skip) = (cursor.reach(limit), 0)
+        query.limit = cursor.reach(limit)
+        query.cursor.skip = 0
         query.renews = false
         return query
     }
@@ -65,7 +66,8 @@ extension SpaceQuery {
     /// The search that each of several shards answers.
     public var ofEachShard: SpaceQuery {
         var query = self
-        (query.limit, query.cursor.skip) = (cursor.reach(limit), 0)
+        query.limit = cursor.reach(limit)
+        query.cursor.skip = 0
         return query
     }
 

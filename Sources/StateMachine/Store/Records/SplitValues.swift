@@ -16,7 +16,9 @@ public struct SplitValues: Sendable {
 
     /// - Parameter digest: The SHA-256 of the key, in hexadecimal.
     public init(of key: String, digest: String, in spaces: RecordSelection) {
-        (self.spaces, self.key, hash) = (spaces, key, String(digest.prefix(32)))
+        self.spaces = spaces
+        self.key = key
+        hash = String(digest.prefix(32))
     }
 
     fileprivate func keys(_ prefix: String) -> RecordSelection {

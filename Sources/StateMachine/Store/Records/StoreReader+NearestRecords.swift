@@ -30,7 +30,8 @@ extension StoreReader {
                 return DimensionMismatch(space: record.space, dimension: dimension)
             }
         }
-        var (rest, roundCount) = (bounded.sorted { $0.bound > $1.bound }[...], Self.firstRoundCount)
+        var rest = bounded.sorted { $0.bound > $1.bound }[...]
+        var roundCount = Self.firstRoundCount
         var scored: [(cosine: Double, record: StoredRecord)] = []
         while !rest.isEmpty {
             for (version, _) in rest.prefix(roundCount) {
@@ -57,7 +58,8 @@ extension StoreReader {
         in ranges: [RecordRange], for vector: OwnVectors
     ) throws(StoreError) -> (bounded: [Bounded], others: [(version: Int64, dimension: Int)]) {
         let code = CosineCode(vector.all[0])
-        var (bounded, others) = ([Bounded](), [(version: Int64, dimension: Int)]())
+        var bounded = [Bounded]()
+        var others = [(version: Int64, dimension: Int)]()
         for range in ranges {
             try database.scan(
                 "SELECT c.version, c.dimension, c.codes \(Self.codesInRangeSQL)",

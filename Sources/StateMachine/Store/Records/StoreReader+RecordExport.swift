@@ -16,7 +16,9 @@ extension StoreReader {
         over ranges: [RecordRange], after version: Int64, at now: Int64
     ) -> RowCursor<StoredRecord> {
         RowCursor { (reader, bytesMax) throws(StoreError) in
-            var (rows, bytes, rest) = ([StoredRecord](), 0, RowCursor<StoredRecord>?.none)
+            var rows = [StoredRecord]()
+            var bytes = 0
+            var rest = RowCursor<StoredRecord>?.none
             _ = try reader.database.scan(
                 """
                 SELECT \(StoredRecord.columnsSQL) FROM records r CROSS JOIN record_spaces s ON s.id = r.space

@@ -24,7 +24,8 @@ extension StoreReader {
         _ query: RecordQuery, at now: Int64, _ room: inout ResponseRoom
     ) throws(StoreError) -> RecordPage<StoredRecord> {
         var page = RecordPage<StoredRecord>()
-        var (skip, hasMore) = (query.cursor.skip, false)
+        var skip = query.cursor.skip
+        var hasMore = false
         func offer(_ candidate: StoredRecord) throws(StoreError) -> Bool {
             var record = candidate
             // A search by vector applies the filter itself, before it reads a record's vectors.

@@ -10,8 +10,10 @@ public struct SpaceCount: Hashable, Sendable, Codable {
 extension StoreReader {
     /// Returns the matching spaces that have live records and that this reader may see, in order.
     public func recordSpaces(_ query: SpaceQuery, at now: Int64) throws(StoreError) -> RecordPage<SpaceCount> {
-        var (page, room) = (RecordPage<SpaceCount>(), ResponseRoom())
-        var (skip, previous) = (query.cursor.skip, RecordSpace?.none)
+        var page = RecordPage<SpaceCount>()
+        var room = ResponseRoom()
+        var skip = query.cursor.skip
+        var previous = RecordSpace?.none
         try visitSpaces(query, at: now) { space, count in
             defer { previous = space }
             if space == previous {

@@ -49,7 +49,8 @@ struct HashedText {
     }
 
     private func lowerBound(of token: UInt64) -> Int {
-        var (low, high) = (0, tokens.count)
+        var low = 0
+        var high = tokens.count
         while low < high {
             let middle = (low + high) / 2
             if tokens[middle] < token { low = middle + 1 } else { high = middle }

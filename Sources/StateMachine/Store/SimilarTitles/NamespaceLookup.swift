@@ -114,7 +114,8 @@ final class NamespaceLookup: TitleLookup {
         _ segmenter: TextSegmenter
     ) {
         var next = phrase.lazy.map { self.chains[$0] ?? Chain() }.min { $0.count < $1.count }?.last ?? -1
-        var (stepsLeft, matchesLeft) = (steps, Self.matchesMax)
+        var stepsLeft = steps
+        var matchesLeft = Self.matchesMax
         while next >= 0, stepsLeft > 0, matchesLeft > 0 {
             let posting = postings[Int(next)]
             next = posting.previous

@@ -80,7 +80,9 @@ final class TitleLookups: @unchecked Sendable {
     func reset(allocatedRowCount: Int64) {
         lock.withLock { _ in
             self.allocatedRowCount = allocatedRowCount
-            (lookups, loads, uncommitted) = ([:], [:], [])
+            lookups = [:]
+            loads = [:]
+            uncommitted = []
             loadsUntilPreload = Self.loadsBeforePreload
         }
     }

@@ -25,7 +25,8 @@ enum ProviderDiscovery {
     }
 
     static func keys(of issuer: String) async throws(Failure) -> [JSONWebKey] {
-        let (deadline, isLocal) = (ContinuousClock.now + timeout, url(issuer)?.endpoint.isLoopback == true)
+        let deadline = ContinuousClock.now + timeout
+        let isLocal = url(issuer)?.endpoint.isLoopback == true
         let (location, configuration) = try await metadata(of: issuer, isLocal: isLocal, until: deadline)
         guard configuration["issuer"]?.stringValue?.utf8.elementsEqual(issuer.utf8) == true else {
             throw Failure(text: "\(location) has the issuer \(configuration["issuer"].excerpt), not \"\(issuer)\"")

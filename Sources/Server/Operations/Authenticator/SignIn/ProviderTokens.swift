@@ -8,7 +8,8 @@ struct ProviderTokens {
     private let nowNanoseconds: Int64
 
     init(_ ring: KeyRing, _ cache: SigningKeyCache, nowNanoseconds: Int64) {
-        (all, active) = (ring.providers, ring.activeProviders(at: nowNanoseconds))
+        all = ring.providers
+        active = ring.activeProviders(at: nowNanoseconds)
         sets = active.isEmpty ? [:] : cache.sets
         self.nowNanoseconds = nowNanoseconds
     }

@@ -67,7 +67,8 @@ final class SigningKeyCache: Sendable {
     }
 
     private func load(_ issuer: String, on occasion: Occasion) async {
-        var (set, problem) = (KeySet?.none, String?.none)
+        var set = KeySet?.none
+        var problem = String?.none
         do {
             // An empty set replaces the old one too, because the provider has withdrawn those keys.
             let keys = try await ProviderDiscovery.keys(of: issuer)
@@ -84,7 +85,9 @@ final class SigningKeyCache: Sendable {
         }
         entries.withLock { all in
             guard var entry = all[issuer] else { return }
-            (entry.set, entry.problem, entry.fetch) = (set ?? entry.set, problem, nil)
+            entry.set = set ?? entry.set
+            entry.problem = problem
+            entry.fetch = nil
             entry.nextScheduled = clock() + (problem == nil ? Self.refreshInterval : Self.retryInterval)
             if occasion == .unknownKey { entry.nextOnDemand = clock() + Self.retryInterval }
             all[issuer] = entry

@@ -96,7 +96,8 @@ struct MoveSurveyCall: ShardCall {
     /// The rehearsal ends after this time, and the rest of the pass is extrapolated.
     private static let sampleTime = Duration.seconds(3)
     /// Besides its pass, a pause consists of this many calls to the target and of four commits.
-    private static let (calls, commitsTime) = (5, Duration.milliseconds(20))
+    private static let calls = 5
+    private static let commitsTime = Duration.milliseconds(20)
 
     var move: LocalMove
     var map: FleetMap
@@ -126,7 +127,8 @@ struct MoveSurveyCall: ShardCall {
                 if !survey.problems.contains(problem) { problems.append(problem) }
             }
             survey.problems = Move.limited(survey.problems + problems)
-            (next, sampled) = (batch.next, sampled + batch.count)
+            next = batch.next
+            sampled = sampled + batch.count
         }
         survey.items = next == nil ? sampled : max(sampled, survey.items)
         if next != nil {

@@ -53,10 +53,13 @@ public struct MoveDriver: Sendable {
 
     /// Takes steps while this node leads, until the task is cancelled.
     public func run(isLeader: @Sendable () -> Bool) async {
-        var (driver, lastFailure, pause) = (self, "", Duration.zero)
+        var driver = self
+        var lastFailure = ""
+        var pause = Duration.zero
         while !Task.isCancelled {
             if operations.service.fleet() == nil || !isLeader() {
-                (driver, pause) = (self, .milliseconds(250))
+                driver = self
+                pause = .milliseconds(250)
             } else {
                 switch await driver.step() {
                 case .advanced:
@@ -66,7 +69,8 @@ public struct MoveDriver: Sendable {
                 case .failed(let error):
                     let text = error.moveDelay
                     if text != lastFailure { operations.options.logger.notice("a move is delayed: \(text)") }
-                    (lastFailure, pause) = (text, .milliseconds(200))
+                    lastFailure = text
+                    pause = .milliseconds(200)
                 }
             }
             guard await Task.pause(for: pause) else { return }
@@ -245,7 +249,8 @@ public struct MoveDriver: Sendable {
 
     /// Ends the target's part if the source will never release the move. The root answers for a source that cannot.
     private func followSource(of move: LocalMove) async throws(OperationError) -> Progress {
-        var (isAborted, isForgotten) = (false, false)
+        var isAborted = false
+        var isForgotten = false
         do {
             let source = try await operations.movePart(of: move.source)
             if let source, source.move.isSame(as: move) {
@@ -359,7 +364,8 @@ public struct MoveDriver: Sendable {
             guard let position = batch.next else {
                 return try await end(next, with: batch, afterPages: differences.pages)
             }
-            (next.position, next.batch) = (position, nil)
+            next.position = position
+            next.batch = nil
         }
         pass = next
         return .advanced
@@ -378,7 +384,8 @@ public struct MoveDriver: Sendable {
     private mutating func end(
         _ done: Pass, with batch: MoveBatch, afterPages pages: UInt64
     ) async throws(OperationError) -> Progress {
-        let (move, now) = (done.move, operations.now().nanoseconds)
+        let move = done.move
+        let now = operations.now().nanoseconds
         if move.phase == .frozen {
             _ = try await operations.ask(
                 move.target, MoveCommandCall(.moveStep(batch.seal(afterPages: pages))), as: .fleet)

@@ -46,7 +46,8 @@ extension FleetCoordinator {
     }
 
     private func limitDifferences(of move: LocalMove) async throws(OperationError) -> [LimitDifference] {
-        let (source, target) = try await (limits(of: move.source), limits(of: move.target))
+        let source = try await limits(of: move.source)
+        let target = try await limits(of: move.target)
         return Set(source.keys).union(target.keys).sorted().map { name in
             // A release that lacks a limit does not enforce it.
             LimitDifference(

@@ -44,7 +44,8 @@ extension FleetCoordinator {
     /// Begins a move, which the shards then carry out by themselves.
     /// - Returns: Nil if the target owns the subtree already.
     public func beginMove(_ request: MoveRequest, _ caller: Caller) async throws(OperationError) -> Move? {
-        let (fleet, subtree) = (try await rootFleet(caller), try request.subtree())
+        let fleet = try await rootFleet(caller)
+        let subtree = try request.subtree()
         if fleet.map.sources(of: subtree) != [request.target] {
             let plan = try await plan(moving: subtree, to: request.target, in: fleet)
             // A move from a silent source would only keep other moves from beginning.
@@ -64,7 +65,8 @@ extension FleetCoordinator {
     public func surveyMove(
         _ request: MoveRequest, _ caller: Caller
     ) async throws(OperationError) -> (source: String, survey: MoveSurvey) {
-        let (fleet, subtree) = (try await rootFleet(caller), try request.subtree())
+        let fleet = try await rootFleet(caller)
+        let subtree = try request.subtree()
         guard fleet.map.sources(of: subtree) != [request.target] else { return (request.target, MoveSurvey()) }
         let plan = try await plan(moving: subtree, to: request.target, in: fleet)
         let survey = try await operations.ask(plan.source, MoveSurveyCall(move: plan, map: fleet.map), as: .fleet)
@@ -85,7 +87,10 @@ extension FleetCoordinator {
                     break
                 }
                 if shard == plan.target { report.copiedItems = part.items }
-                if shard == plan.source { (report.phase, report.move.warnings) = (part.move.phase, part.warnings) }
+                if shard == plan.source {
+                    report.phase = part.move.phase
+                    report.move.warnings = part.warnings
+                }
             }
         } catch {
             report.move.warnings.append("the move is delayed: \(error.moveDelay)")

@@ -175,7 +175,8 @@ struct LaterFacts {
         var found: [Neighbour] = []
         if query.vector != nil, query.isMultilingual || own.mayBeEnglish, let vector = view.vector(own.row) {
             var local = query
-            (local.namespace, local.reach) = (namespace, .exact)
+            local.namespace = namespace
+            local.reach = .exact
             let filter =
                 filters[namespace]
                 ?? view.preparedForSearches(RowFilter(local, now: now, directory: view.directory))
@@ -247,7 +248,8 @@ extension RecallResult {
             var group = later.map { fact in
                 var added = own[fact.memory.id] ?? RecallHit(memory: fact.memory, score: 0)
                 let relevance = [added.parts.relevance, hit.parts.relevance].compactMap { $0 }.max()
-                (added.score, added.parts) = (hit.score, hit.parts)
+                added.score = hit.score
+                added.parts = hit.parts
                 added.parts.relevance = relevance
                 added.followedBy = added.laterFacts?.first(where: \.leads)?.memory.id
                 added.precedesHit = fact.leads && !hit.parts.isFromPeriod ? true : nil

@@ -110,7 +110,8 @@ extension StoreReader {
     /// Returns what `search` would, with the scores.
     /// - Returns: nil if the memories have more than `bytesMax`.
     public func scoredSearch(_ query: SearchQuery, bytesMax: Int, now: String) throws(StoreError) -> [ScoredMemory]? {
-        var (found, bytes) = ([ScoredMemory](), 0)
+        var found = [ScoredMemory]()
+        var bytes = 0
         for match in try matches(query, now: now) {
             let memory = try memory(row: match.row)
             bytes += memory.estimatedBytes
@@ -125,7 +126,8 @@ extension RecallQuery {
     /// The query for one shard. It leaves corrections and the token budget to `RecallResult.init(merging:for:)`.
     public var forOneShard: RecallQuery {
         var part = self
-        (part.isForReranking, part.budgetTokens) = (true, nil)
+        part.isForReranking = true
+        part.budgetTokens = nil
         return part
     }
 }

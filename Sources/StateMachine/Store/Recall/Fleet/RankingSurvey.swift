@@ -19,7 +19,8 @@ struct WordCounts: Codable {
 
     /// Gives a term that one shard has counted the weight that it has in all.
     func weighing(_ term: RecallTerms.Term, _ local: CountedTerm) -> CountedTerm {
-        var (counted, count) = (local, rowsByWord[term.word] ?? 0)
+        var counted = local
+        var count = rowsByWord[term.word] ?? 0
         // A term without forms counts as unknown, which it is not if another shard has it.
         counted.forms = count == 0 ? [] : local.forms.isEmpty ? term.forms : local.forms
         counted.weight = StoreReader.weight(ofWordIn: count, of: rows)
@@ -94,7 +95,8 @@ extension StoreReader {
 
     /// Surveys the rows that `recall` would consider.
     public func survey(_ query: RecallQuery, now: String) throws(StoreError) -> RankingSurvey {
-        var (query, survey) = (query, RankingSurvey())
+        var query = query
+        var survey = RankingSurvey()
         let (view, wantedTexts) = try prepare(&query, now: now)
         guard wantedTexts.isEmpty else { return RankingSurvey(wantedTexts: wantedTexts) }
         let filter = narrowedFilter(for: query, view, now: now)
@@ -199,7 +201,8 @@ extension StoreReader {
 
     /// Returns the statistics of `scopedRank(for:)`.
     private func counts(of query: PhraseQuery) throws(StoreError) -> WordCounts {
-        let (own, all) = (try ownRows(), try textTotals())
+        let own = try ownRows()
+        let all = try textTotals()
         let rows = own?.count ?? all.rows
         var counts = WordCounts(rows: rows, tokens: Double(rows) * (own?.averageLength ?? all.averageLength))
         for (word, group) in zip(query.words, query.groups) {

@@ -97,7 +97,10 @@ struct TimeParser {
     private func dottedDate(at position: Int) -> TimeMention? {
         let dot = UInt8(ascii: ".")
         guard self[position + 1].joiner == dot, self[position + 2].joiner == dot else { return nil }
-        let (start, middle, end, next) = (self[position], self[position + 1], self[position + 2], self[position + 3])
+        let start = self[position]
+        let middle = self[position + 1]
+        let end = self[position + 2]
+        let next = self[position + 3]
         guard let first = start.number, let second = middle.number, let third = end.number, middle.digits <= 2,
             next.joiner != dot || next.digits == 0, self[position - 1].word != "version"
         else { return nil }
