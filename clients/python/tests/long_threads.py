@@ -2,8 +2,10 @@
 
 import asyncio
 import base64
+import json
 import os
 import random
+import runpy
 import shutil
 import subprocess
 import sys
@@ -22,7 +24,9 @@ import mnemedb
 from mnemedb.langgraph import Checkpointer
 from mnemedb.openai_agents import Session
 
-RELEASE = "9b9748a9"
+# Release 0.2.0.
+FIRST_CLIENT = "9b9748a9"
+LAST_RELEASE = runpy.run_path(f"{ROOT}/scripts/steps.py")["PREVIOUS_RELEASE"]
 CHANNELS = {
     "plain": add_messages,
     "delta": DeltaChannel(concatenate, snapshot_frequency=5),
@@ -38,7 +42,7 @@ def tmp_path(tmp_path):
 
 
 def test_a_chat_with_thirty_photos_continues_across_a_killed_leader(cluster):
-    from mnemedb._large import RESERVED  # The released client, which also runs this file, lacks the module.
+    from mnemedb._large import RESERVED  # The client of 0.2.0, which also runs this file, lacks the module.
 
     client, chance = mnemedb.connect(cluster.urls), random.Random(1)
     graph = chat(add_messages, Checkpointer(client, root="chats"))
@@ -88,16 +92,25 @@ def talk(url, root, said, **options):
     return [*found, [item["content"] for item in asyncio.run(session.get_items())]]
 
 
-def test_the_threads_of_the_released_client_continue(node, name, tmp_path):
-    archive = subprocess.check_output(["git", "archive", f"{RELEASE}:clients/python/src"], cwd=ROOT)
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
-    talk(node.url, name + "-new", "z")
-    subprocess.run([sys.executable, __file__, node.url, name], env=os.environ | {"PYTHONPATH": tmp_path}, check=True)
+def talk_as_release(commit, directory, url, root, said):
+    archive = subprocess.check_output(["git", "archive", f"{commit}:clients/python/src"], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
+    environment = os.environ | {"PYTHONPATH": directory}
+    return json.loads(subprocess.check_output([sys.executable, __file__, url, root, said], env=environment))
+
+
+@pytest.mark.parametrize("commit", [FIRST_CLIENT, LAST_RELEASE])
+def test_the_threads_that_a_released_client_has_stored_continue(node, name, tmp_path, commit):
+    talk_as_release(commit, tmp_path, node.url, name, "abc")
     said = ["d", "x" * 9_000_000, "e"]
     assert [it == turns(*"abc", *said) for it in talk(node.url, name, said, ttl_secs=600)] == [True] * 4
 
 
+def test_the_client_of_the_last_release_continues_a_new_thread(node, name, tmp_path):
+    talk(node.url, name, "z")
+    assert talk_as_release(LAST_RELEASE, tmp_path, node.url, name, "a") == [turns(*"za")] * 4
+
+
 if __name__ == "__main__":
     assert mnemedb.__file__.startswith(os.environ["PYTHONPATH"])
-    talk(sys.argv[1], sys.argv[2], "abc")
-    assert talk(sys.argv[1], sys.argv[2] + "-new", "a") == [turns(*"za")] * 4
+    print(json.dumps(talk(*sys.argv[1:])))
