@@ -93,8 +93,7 @@ class Proxy(http.server.ThreadingHTTPServer):
     """Forwards every request to one node, whichever host it names, and records it.
 
     Each request first takes an entry from `faults`, if there is one: "drop" forwards it and closes the connection
-    without a response, and a number is a status to respond with instead of forwarding it. "one lease" makes the node
-    take a list in `If-Lease` for one name, as those before release 0.3.0 do. "warn" adds a `warning`.
+    without a response, and a number is a status to respond with instead of forwarding it. "warn" adds a `warning`.
     """
 
     def __init__(self, node: Node) -> None:
@@ -114,8 +113,6 @@ class _Forwarder(http.server.BaseHTTPRequestHandler):
         fault = self.server.faults.pop(0) if self.server.faults else None
         if isinstance(fault, int):
             return self.send_error(fault)
-        if fault == "one lease":
-            self.headers.replace_header("If-Lease", self.headers["If-Lease"].replace(", ", " "))
         upstream = http.client.HTTPConnection("127.0.0.1", self.server.node.port)
         target = urlsplit(self.path)._replace(scheme="", netloc="").geturl()
         upstream.request(self.command, target, body, dict(self.headers))

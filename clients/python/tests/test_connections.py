@@ -4,6 +4,7 @@ import asyncio
 import json
 import pickle
 import random
+import re
 import socket
 import time
 import traceback
@@ -238,11 +239,29 @@ def test_a_key_file_is_read_again_after_a_refusal(tmp_path: Path, monkeypatch: p
                 client.list()
             file.write_text(root)
             assert client.records.append("log", 1) == next(watch).key
-        for encoding in "utf-16-le", "utf-16-be", "utf-32-le":
-            file.write_text(f"\ufeff{root}\r\n", encoding)
-            assert not mnemedb.connect(node.url).list()
     finally:
         node.kill()
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252"])
+def test_a_file_that_is_not_utf8_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str) -> None:
+    file = tmp_path / "saved"
+    file.write_text("clé\r\n" if encoding == "cp1252" else "key\r\n", encoding)
+    message = re.escape(f"{file} is not UTF-8: save it as UTF-8")
+    for option in "ca", "cert":
+        with pytest.raises(ValueError, match=message):
+            mnemedb.connect("localhost", **{option: file})
+    monkeypatch.setenv("MNEME_API_KEY_FILE", str(file))
+    with pytest.raises(ValueError, match=message):
+        mnemedb.connect("localhost")
+
+
+def test_certificates_may_begin_with_a_byte_order_mark(tmp_path: Path) -> None:
+    mneme("certs", "create", "--directory", tmp_path / "certs", "--nodes", "127.0.0.1")
+    directory = tmp_path / "certs/client-admin"
+    for name in "ca.crt", "tls.crt", "tls.key":
+        (directory / name).write_text((directory / name).read_text(), "utf-8-sig")
+    assert mnemedb.connect("localhost", certs=directory).endpoints == ["https://localhost:9077"]
 
 
 @pytest.mark.parametrize("size", [10, 1000])

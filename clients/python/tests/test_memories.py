@@ -147,9 +147,9 @@ def test_a_snippet_is_the_passage_that_answers(client: Client, name: str) -> Non
 
 def test_a_version_that_was_not_sent_is_no_permission_to_overwrite(client: Client, node: Node, name: str) -> None:
     client.remember("text", namespace=name)
-    memory = _memories._memory(httpx.get(f"{node.url}/api/v1/memories?namespace={name}").json()["memories"][0])
+    [row] = httpx.get(f"{node.url}/api/v1/memories?namespace={name}").json()["memories"]
     with pytest.raises(mnemedb.Error, match="did not send the version"):
-        client.delete(memory.id, if_version=memory.version)
+        _memories._memory(row)
 
 
 def test_a_short_id_works_if_it_is_whole(client: Client, node: Node, name: str) -> None:

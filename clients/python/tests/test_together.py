@@ -4,7 +4,7 @@ import asyncio
 
 import httpx
 import pytest
-from nodes import Node, Proxy, wait_until
+from nodes import Node, wait_until
 
 import mnemedb
 from mnemedb import Client
@@ -88,18 +88,3 @@ def test_a_block_adds_its_lease_to_that_of_the_options(client: Client, name: str
         client.with_options(if_lease=first).records.put(name, "k", 1)
     with client.lease(name), pytest.raises(mnemedb.LeaseLost):
         client.with_options(if_lease=first).records.put(name, "k", 2)
-
-
-def test_nested_leases_guard_on_a_node_that_takes_one(proxy: Proxy, name: str) -> None:
-    def append(writer: Client, key: str) -> str:
-        proxy.faults = ["one lease"]
-        return writer.records.append(name, 1, idempotency_key=name + key)
-
-    client = mnemedb.connect(proxy.url)
-    with client.lease(f"{name}/é", ttl_secs=600) as outer, client.lease(name, ttl_secs=600) as inner:
-        first = append(client, "first")
-        assert proxy.requests[-1][1]["If-Lease"] == inner.condition
-    with client.lease(name, ttl_secs=600):
-        assert append(client.with_options(if_lease=outer), "first") == first
-        with pytest.raises(mnemedb.LeaseLost):
-            append(client.with_options(if_lease=outer), "second")

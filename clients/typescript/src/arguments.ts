@@ -5,9 +5,6 @@ import { kindOf, stringify } from "./values.js";
 /** Returns an argument in the form of the API, or throws. */
 type Rule = (value: any, name: string) => any;
 
-/** The version of a memory from a node that does not report it. It is refused as a condition. */
-export const UNKNOWN_VERSION = "-1";
-
 function rule(expected: string, holds: (value: any) => boolean, convert: Rule = (value) => value): Rule {
   return (value, name) => {
     // The message does not quote the value, which may be a secret.
@@ -49,7 +46,6 @@ const vector = rule(
   (value) => Array.from(value));
 
 export function version(value: unknown, name: string): bigint {
-  if (value === UNKNOWN_VERSION) throw new TypeError("the node is too old to report this version; use that of get()");
   const digits = typeof value === "bigint" || Number.isSafeInteger(value) ? String(value) : value;
   return BigInt(rule("the version of a memory or record", matches(/^\d+$/))(digits, name));
 }

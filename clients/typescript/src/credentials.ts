@@ -1,12 +1,6 @@
-import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { PermissionDenied } from "./errors.js";
-
-/** Decodes ASCII text that may begin with a byte order mark, as a node does. Windows PowerShell saves UTF-16. */
-function decoded(bytes: string): string {
-  const wide = /^(?:\xff\xfe|\0{0,2}\xfe\xff)/;
-  return wide.test(bytes) ? bytes.replace(wide, "").replace(/\0/g, "") : bytes.replace(/^\xef\xbb\xbf/, "");
-}
+import { readUtf8 } from "./files.js";
 
 /** An API key or a token. It is private, so printing a client does not show it. */
 export class Credentials {
@@ -29,7 +23,7 @@ export class Credentials {
   reload(): void {
     if (!this.#file) return;
     try {
-      const key = decoded(readFileSync(this.#file, "latin1")).trim();
+      const key = readUtf8(this.#file).trim();
       if (!/^[ -~]+$/.test(key)) throw new Error("it must hold one line of ASCII characters");
       this.#key = key;
     } catch (error) {

@@ -1,11 +1,12 @@
 // The addresses of nodes, and one HTTP exchange with a node.
-import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, openSync } from "node:fs";
 import * as http from "node:http";
 import * as https from "node:https";
 import { basename, dirname } from "node:path";
 import { createSecureContext } from "node:tls";
 import type { Certificates } from "node:tls";
 import { text } from "./arguments.js";
+import { readUtf8 } from "./files.js";
 import type { ConnectOptions } from "./types.js";
 import { abortable } from "./waiting.js";
 
@@ -121,10 +122,11 @@ function readCertificates({ ca, cert, certs = process.env.MNEME_CERTS }: Connect
 function readPem(source: string | undefined, option: string): string | undefined {
   if (!source || source.includes("-----BEGIN ")) return source;
   try {
-    return readFileSync(source, "utf8");
+    return readUtf8(source);
   } catch (error) {
     // A system error has the path, which may be a private key in another encoding.
     const { code } = error as { code?: string };
+    if (!code) throw error;
     throw Object.assign(new Error(`cannot read the file of the option ${option} or certs: ${code}`), { code });
   }
 }

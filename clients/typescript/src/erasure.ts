@@ -98,7 +98,7 @@ export class Eraser {
   #result(complete: boolean): NamespaceErasure {
     const union = (key: string): string[] => [...new Set(this.#lists.flatMap((list) => list[key] ?? []))].sort();
     const ids = new Set(union("ids"));
-    const spaces: string[][] = this.#lists.flatMap((list) => list.similar_spaces ?? []);
+    const spaces: string[][] = this.#lists.flatMap((list) => list.similar_spaces);
     const result: NamespaceErasure = {
       ids: [...ids],
       records: this.#reports.reduce((sum, { report }) => sum + (report.records ?? 0), 0),
@@ -124,9 +124,6 @@ export class Eraser {
     }
     for (const space of result.similarSpaces) {
       yield `not erased: records ${similar} records.erase({ prefix: ${JSON.stringify(space)}, labels: true })`;
-    }
-    if (this.#lists.some((list) => !list.similar_namespaces)) {
-      yield "a node runs an earlier release, which does not look for data under similar names";
     }
     if (result.ids.length + result.records + result.moved.length === 0) {
       yield `nothing to erase: ${this.#namespace} had no memory and no live record; check its spelling`;

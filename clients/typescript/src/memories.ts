@@ -1,4 +1,4 @@
-import { array, fields, prose, segment, someTags, text, UNKNOWN_VERSION, version, WRITE } from "./arguments.js";
+import { array, fields, prose, segment, someTags, text, version, WRITE } from "./arguments.js";
 import { importFact } from "./dated.js";
 import { Eraser } from "./erasure.js";
 import { Conflict, InvalidRequest, MnemeError, NotFound } from "./errors.js";
@@ -38,7 +38,7 @@ function authorOf({ metadata }: Fields): string | undefined {
 function memory<T = Memory>(row: Fields): T {
   const author = authorOf(row);
   if (author) authorsRead.add(author);
-  return decode({ ...row, version: row.version ?? UNKNOWN_VERSION, memory: null, links: null });
+  return decode({ ...row, memory: null, links: null });
 }
 
 function versioned<T = Memory>(reply: Reply): T {
@@ -84,16 +84,15 @@ function reporting(completed: unknown[], what: string): (error: unknown) => neve
   };
 }
 
-/** An older node ignores options that it does not know, and may then return the memories of another user. */
-function requireSupport(request: Fields, body: Fields): void {
-  const ignored = (Object.keys(request.filter ?? {}).length > 0 && !body.filtered && "filter")
-    || (request.later_facts && !body.later_facts && "laterFacts")
-    || ("min_score" in request && body.memories.some((row: Fields) => !("relevance" in row)) && "minScore");
-  if (ignored) throw new MnemeError(`the node is too old for the option ${ignored}; upgrade it`);
+/** Without the confirmation of a filter, a response may have the memories of another user. */
+function requireFiltered(request: Fields, body: Fields): void {
+  if (Object.keys(request.filter ?? {}).length > 0 && !body.filtered) {
+    throw new MnemeError("the node did not confirm the filter; upgrade it");
+  }
 }
 
 function extend<T>(page: Page<T>, request: Fields, { body, position }: Reply): Page<T> {
-  requireSupport(request, body);
+  requireFiltered(request, body);
   page.push(...body.memories.map(memory));
   page.missingShards = [...new Set([...page.missingShards, ...(body.missing_shards ?? [])])];
   // A watch from the position of a complete response would not report what another one lacks.
@@ -203,7 +202,7 @@ export class Memories {
     let count = 0;
     for (let window: Fields = { total: true, limit: 1, cursor: "" }; ;) {
       const { body } = await this.#session.get(V1, { ...rest, ...window, tags: tag }, options);
-      requireSupport(rest, body);
+      requireFiltered(rest, body);
       if (body.total_is_exact) return body.total;
       count += body.memories.length;
       if (!body.next) return count;

@@ -29,7 +29,7 @@ declare module "node:fs" {
   function existsSync(path: string): boolean;
   function mkdtempSync(prefix: string): string;
   function openSync(path: string, flags: string): number;
-  function readFileSync(path: string, encoding: "utf8" | "latin1"): string;
+  function readFileSync(path: string): Uint8Array;
   function realpathSync(path: string): string;
   function rmSync(path: string, options: { recursive: boolean; force: boolean }): void;
   function writeFileSync(path: string, text: string): void;

@@ -47,7 +47,7 @@ export function interpret(response: HttpResponse, content: string, remainingMs: 
     body = parse(content);
   } catch {
     if (status < 300) return { reason: "the response is not JSON", mayHaveWritten: true };
-    body = { error: content.trim() || `status ${status}; check the URL, or upgrade the node` };
+    body = { error: content.trim() || `status ${status}; check the URL` };
     if (status === 404) throw new errors.Refused(body.error, status);
   }
   // A proxy that compresses responses marks their ETags as weak.

@@ -3,8 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash, randomBytes } from "node:crypto";
 import type { Credentials } from "./credentials.js";
 import type { Endpoint } from "./endpoints.js";
-import { Conflict, InvalidRequest, LeaseLost, MnemeError, NotFound, OutcomeUnknown, Refused, Unavailable }
-  from "./errors.js";
+import { LeaseLost, MnemeError, OutcomeUnknown, Refused, Unavailable } from "./errors.js";
 import type { LocalNode } from "./local.js";
 import { broken, interpret, isFromNode } from "./responses.js";
 import type { Failure, Reply } from "./responses.js";
@@ -163,15 +162,7 @@ export class Session {
 
   /** Tries the nodes in rounds until one carries out or refuses the call. The timeout starts at the call's turn. */
   async send(call: Call): Promise<Reply> {
-    const rounds = () => {
-      const deadline = performance.now() + this.timeoutMs + (call.waitMs ?? 0);
-      return this.#rounds(call, deadline).catch((error) => {
-        const leases = call.headers?.["If-Lease"]?.split(", ") ?? [];
-        const isListUnknown = error instanceof InvalidRequest && error.message.includes("invalid lease name");
-        if (leases.length > 1 && isListUnknown) return this.#sendUnderOneLease(call, leases, deadline);
-        throw error;
-      });
-    };
+    const rounds = () => this.#rounds(call, performance.now() + this.timeoutMs + (call.waitMs ?? 0));
     try {
       return await (call.isUrgent ? rounds() : abortable(this.cluster.connections.run(rounds), call.signal));
     } catch (error) {
@@ -184,31 +175,6 @@ export class Session {
       const { reason } = this.cluster.closing.signal;
       throw error === reason ? new MnemeError(reason.message) : error;
     }
-  }
-
-  /**
-   * A node before release 0.3.0 takes one lease, so the outer ones are read just before the write. A lease that has
-   * ended is sent instead of the innermost, so that a retry still gets its first outcome.
-   */
-  async #sendUnderOneLease(call: Call, [innermost, ...outer]: string[], deadline: number): Promise<Reply> {
-    const reader = this.with({ consistency: "linearizable" });
-    let ended: string | undefined;
-    for (const condition of outer) {
-      const parts = condition.split("/");
-      const token = parts.pop();
-      const read = { method: "GET", target: `/api/v2/leases/${parts.join("%2F")}`, signal: call.signal };
-      const current = await reader.#rounds(read, deadline).then(({ body }) => body.token, (error) => {
-        if (!(error instanceof NotFound)) throw error;
-      });
-      if (String(current) !== token) ended = condition;
-    }
-    call.headers = { ...call.headers, "If-Lease": ended ?? innermost };
-    return this.#rounds(call, deadline).catch((error) => {
-      if (!ended || !(error instanceof Conflict)) throw error;
-      // A node refuses the lease of another shard without looking at it.
-      const lease = decodeURIComponent(ended);
-      throw new LeaseLost(`the lease ${lease} is not held`, 409, { lease });
-    });
   }
 
   async #rounds(call: Call, deadline: number): Promise<Reply> {

@@ -1,6 +1,6 @@
 // Retries, timeouts, credentials, and responses that a real node gives only rarely.
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -78,28 +78,26 @@ test("a partly failed call reports what it did", async (t) => {
   await assert.rejects(db.forgetAll({ tag: "t" }), { name: "PermissionDenied", completed: ["1"] });
 });
 
-test("nested leases guard on a node that takes one", async (t) => {
-  const old = [400, { error: "invalid lease name" }];
+test("a write names all its leases, innermost first", async (t) => {
   const grant = [200, { name: "inner", token: 2, ttl_secs: 600 }];
-  const node = await mock(t, grant, old, [200, { token: 1 }], WRITTEN, old, [404, {}], [409, {}], grant);
+  const node = await mock(t, grant, WRITTEN, grant);
   const db = connect(node.address, { ifLease: "a/é/1" });
-  await db.lease("inner", async () => {
-    await db.records.append("log", 1);
-    await assert.rejects(db.records.append("log", 2), { name: "LeaseLost" });
-  });
-  const both = "inner/2, a/%C3%A9/1";
-  assert.deepEqual(sent(node, "if-lease").filter(Boolean), [both, "inner/2", both, "a/%C3%A9/1"]);
-  assert.equal(node.requests[2].url, "/api/v2/leases/a%2F%C3%A9");
+  await db.lease("inner", () => db.records.append("log", 1));
+  assert.deepEqual(sent(node, "if-lease").filter(Boolean), ["inner/2, a/%C3%A9/1"]);
 });
 
-test("what an older node ignores is an error", async (t) => {
+test("a filter that the node does not confirm is an error", async (t) => {
   const db = connect((await mock(t, [200, { memories: [{ id: "12345678" }] }])).address);
-  for (const options of [{ filter: { user: "ann" } }, { laterFacts: true }, { minScore: 0 }]) {
-    await assert.rejects(db.recall("tea", options), /too old/);
-  }
-  await assert.rejects(db.forgetAll({ filter: { user: "ann" } }), /too old/);
+  const filter = { user: "ann" };
+  await assert.rejects(db.recall("tea", { filter }), /did not confirm the filter/);
+  await assert.rejects(db.count({ filter }), /did not confirm the filter/);
+  await assert.rejects(db.forgetAll({ filter }), /did not confirm the filter/);
+});
+
+test("a version that was not sent is no permission to overwrite", async (t) => {
+  const db = connect((await mock(t, [200, { memories: [{ id: "12345678" }] }])).address);
   const [{ id, version }] = await db.list();
-  await assert.rejects(db.delete(id, { ifVersion: version }), /too old/);
+  await assert.rejects(db.delete(id, { ifVersion: version }), /ifVersion is undefined/);
 });
 
 test("a watch resumes after each form of progress, an error and half an event", async (t) => {
@@ -159,13 +157,24 @@ test("TLS works with a key whose file is read again after a 401", async (t) => {
   await assert.rejects(db.list(), PermissionDenied);
   writeFileSync(file, `${secret}\n`);
   await Promise.all([db.list(), db.watch()]);
-  for (const encoding of ["utf8", "utf16le"]) {
-    writeFileSync(file, `\ufeff${secret}\r\n`, encoding);
-    await connect(address, { certs: join(certs, "client-admin") }).list();
-  }
+  writeFileSync(file, `\ufeff${secret}\r\n`);
+  const authority = join(certs, "client-admin", "ca.crt");
+  writeFileSync(authority, `\ufeff${readFileSync(authority)}`);
+  await connect(address, { certs: join(certs, "client-admin") }).list();
   const denied = await db.remember("text").catch((error) => error);
   assert.equal(denied.status, 403);
   assert.ok(!inspect([db, denied], { depth: null, showHidden: true }).includes(secret));
+});
+
+test("a file that is not UTF-8 is named", (t) => {
+  const file = (process.env.MNEME_API_KEY_FILE = join(newDirectory(), "saved"));
+  t.after(() => delete process.env.MNEME_API_KEY_FILE);
+  const isNamed = (error) => error.message.endsWith(`${file} is not UTF-8: save it as UTF-8`);
+  for (const [text, encoding] of [["\ufeffkey", "utf16le"], ["key", "utf16le"], ["clé", "latin1"]]) {
+    writeFileSync(file, text, encoding);
+    assert.throws(() => connect("localhost"), isNamed);
+    assert.throws(() => connect("localhost", { key: "key", ca: file }), isNamed);
+  }
 });
 
 test("the warnings of a node are emitted, and change no result", async (t) => {

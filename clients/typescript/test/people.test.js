@@ -106,17 +106,16 @@ test("an erasure names the same leftovers as the command line", async (t) => {
   }
 });
 
-test("an erasure announces all requests but its last, and warns of an older node", async (t) => {
+test("an erasure announces all requests but its last", async (t) => {
   recordWarnings(t);
   const shards = [200, { shards: [] }];
   const started = [202, { erasure: 1, complete: false, nodes: [] }];
-  const listed = [200, { ids: ["a", "b"], moved: [], derived: [] }];
+  const listed = [200, { ids: ["a", "b"], moved: [], derived: [], similar_namespaces: [], similar_spaces: [] }];
   const node = await mock(t, shards, listed, started, [404, { error: "not found" }], started, shards, started);
-  const { complete, similarSpaces, warning } = await connect(node.address).erase({ namespace: "ann" }, { waitSecs: 0 });
+  const { complete, similarSpaces } = await connect(node.address).erase({ namespace: "ann" }, { waitSecs: 0 });
   const writes = node.requests.filter(({ body }) => body);
   assert.deepEqual(writes.map(({ body }) => JSON.parse(body).more), [true, true, false]);
   assert.deepEqual([complete, similarSpaces], [false, []]);
-  assert.match(warning, /earlier release/);
 });
 
 test("a dated fact is stored once, and replaces nothing", async (t) => {

@@ -1,6 +1,5 @@
 """The API key of a client, which may come from a file that is replaced while the program runs."""
 
-import codecs
 import os
 import re
 from contextlib import suppress
@@ -37,18 +36,18 @@ def _headers(key: str) -> httpx.Headers:
     return httpx.Headers({"Authorization": f"Bearer {key}"} if key else {})
 
 
-def _decoded(content: bytes) -> str:
-    """Follows a byte order mark, as a node does. Windows PowerShell saves UTF-16."""
-    if content.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
-        return content.decode("utf-32", "replace")
-    is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    return content.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
+def read_utf8(file: Path) -> str:
+    """Returns the text of a file. UTF-16 without a mark can be valid UTF-8, but has null bytes."""
+    with suppress(UnicodeDecodeError):
+        if "\0" not in (text := file.read_text("utf-8-sig")):
+            return text
+    raise ValueError(f"{file} is not UTF-8: save it as UTF-8")
 
 
 def _read(file: Path) -> httpx.Headers:
-    # The errors do not quote the path, which may be a key that was put into the wrong variable.
+    # These errors do not quote the path, which may be a key that was put into the wrong variable.
     try:
-        headers = _headers(_decoded(file.read_bytes()))
+        headers = _headers(read_utf8(file))
     except OSError as error:
         raise ValueError(f"cannot read the file that MNEME_API_KEY_FILE names: {error.strerror}") from None
     if not headers:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import httpx
 
+from ._credentials import read_utf8
 from ._proxies import proxy_for
 
 FilePath = str | os.PathLike[str]
@@ -79,6 +80,7 @@ def tls_context(
     try:
         context = ssl.create_default_context(cafile=ca) if ca else httpx.create_ssl_context()
     except OSError as error:
+        _check_encoding(ca)
         source = "ca or certs" if ca else "SSL_CERT_FILE"
         raise ValueError(f"cannot read CA certificates from the PEM file of {source}: {error.strerror}") from None
     if cert:
@@ -86,6 +88,14 @@ def tls_context(
         try:
             context.load_cert_chain(chain, key)
         except OSError as error:
+            _check_encoding(chain, key)
             advice = "cert must be the path of a PEM file, or two paths"
             raise ValueError(f"cannot read the client certificate and its key: {error.strerror}; {advice}") from None
     return context
+
+
+def _check_encoding(*files: FilePath | None) -> None:
+    """Raises if a file that OpenSSL has refused is not UTF-8, which OpenSSL's error does not say."""
+    for file in files:
+        if file and os.path.isfile(file) and os.access(file, os.R_OK):
+            read_utf8(Path(file))

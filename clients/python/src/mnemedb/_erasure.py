@@ -109,7 +109,7 @@ class _Eraser:
         """Returns the result, and logs what was left."""
 
         def union(key: str) -> set[str]:
-            return {text for listed in self._lists for text in listed.get(key, ())}
+            return {text for listed in self._lists for text in listed[key]}
 
         result = NamespaceErasure(
             ids=sorted(set(self.ids)),
@@ -118,7 +118,7 @@ class _Eraser:
             moved=sorted(union("moved")),
             derived=sorted(union("derived") - union("ids")),
             similar_namespaces=sorted(union("similar_namespaces")),
-            similar_spaces=sorted({tuple(space) for each in self._lists for space in each.get("similar_spaces", ())}),
+            similar_spaces=sorted({tuple(space) for each in self._lists for space in each["similar_spaces"]}),
             warning=None,
         )
         warnings = list(dict.fromkeys(self._warnings(result)))
@@ -138,8 +138,6 @@ class _Eraser:
             yield f"not erased: a namespace {similar} erase_namespace({name!r})"
         for space in result.similar_spaces:
             yield f"not erased: records {similar} records.erase(prefix={list(space)!r}, labels=True)"
-        if any("similar_namespaces" not in listed for listed in self._lists):
-            yield "a node runs an earlier release, which does not look for data under similar names"
         if not (result.ids or result.records or result.moved):
             yield f"nothing to erase: {self._namespace} had no memory and no live record; check its spelling"
         for node in (node for _, report in self._reports for node in report["nodes"]):

@@ -81,7 +81,7 @@ class Lifetime:
         thread = lifetime.space
         space, prefix = (None, thread) if self.has_subspaces else (thread, None)
         records = await client.records.find(space, prefix=prefix, key_from=FIRST_KEY, key_before=RESERVED, values=False)
-        # A client of an earlier release writes without removing the lifetime.
+        # A full write has no room to remove the lifetime, and clients of earlier releases did not remove it.
         is_idle = all(record.updated_at <= lifetime.updated_at for record in records)
         steps: list[Step] = [
             Delete(thread, _LIFETIME, if_version=lifetime.version),

@@ -39,8 +39,6 @@ Filter = Mapping[str, Any] | str
 
 _ID_LENGTH = 36
 _PREFIX_LENGTH_MIN = 6
-# None would make `if_version=memory.version` an unconditional write.
-_UNKNOWN_VERSION = -1
 _RECALL_LIMIT_MAX = 50
 _LIST_LIMIT_MAX = 1000
 _AUTHOR_IS_RESERVED = (
@@ -70,7 +68,7 @@ class Memory(Result):
     updated_at: datetime
     expires_at: datetime | None = None
     version: int | None = None
-    """The value for `if_version`. It is -1 after `recall` or `list` on a node that is too old to send it."""
+    """The value for `if_version`."""
     score: float | None = None
     """Set by `recall`."""
     superseded_by: str | None = None
@@ -150,6 +148,9 @@ class History(Result):
 
 
 def _memory(fields: Mapping[str, Any], version: int | None = None) -> Memory:
+    # None would make `if_version=memory.version` an unconditional write.
+    if version is None and "version" not in fields:
+        raise Error("the node did not send the version of a memory; upgrade it")
     if author := _author(fields["metadata"]):
         _authors_read.add(author)
     names = ("id", "title", "content", "namespace", "tier", "tags", "priority", "confidence", "source", "metadata")
@@ -158,7 +159,7 @@ def _memory(fields: Mapping[str, Any], version: int | None = None) -> Memory:
         created_at=parse_time(fields["created_at"]),
         updated_at=parse_time(fields["updated_at"]),
         expires_at=optional_time(fields.get("expires_at")),
-        version=fields.get("version", _UNKNOWN_VERSION) if version is None else version,
+        version=fields["version"] if version is None else version,
         score=fields.get("score"),
         relevance=fields.get("relevance"),
         followed_by=fields.get("followed_by"),
@@ -173,15 +174,13 @@ def _versioned(reply: Reply) -> Memory:
 
 
 def _found(reply: Reply, filter: Filter | None) -> Iterable[Memory]:
-    """Returns the memories of a response. An older node ignores a filter, and may return those of another user."""
+    """Returns the memories of a response. Without the confirmation of a filter, they may be another user's."""
     if filter and not reply.body.get("filtered"):
-        raise Error("the node is too old to filter by metadata; upgrade it")
+        raise Error("the node did not confirm the filter; upgrade it")
     return map(_memory, reply.body["memories"])
 
 
 def _conditions(if_version: int | None, if_absent: bool = False) -> dict[str, str]:
-    if if_version == _UNKNOWN_VERSION:
-        raise Error("the node did not send the version of this memory; read it with get(), or upgrade the node")
     headers = {} if if_version is None else {"If-Match": f'"{if_version:d}"'}
     return headers | ({"If-None-Match": "*"} if if_absent else {})
 
@@ -271,7 +270,7 @@ class Memories:
         fields = (await self._session.write("POST", "/api/v2/remember", body, idempotency_key)).body
         _warn_if_dropped(author, fields)
         similar = _Related()
-        similar.extend(map(_memory, fields.get("related", [])))
+        similar.extend(map(_memory, fields["related"]))
         return Remembered(fields["id"], fields["namespace"], fields["created"], similar, fields.get("warning"))
 
     @checked
@@ -396,10 +395,6 @@ class Memories:
             later_facts=later_facts or None, snippet=snippet or None, partial=partial, touch=touch, versions=True,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
-        if min_score is not None and any("relevance" not in memory for memory in reply.body["memories"]):
-            raise Error("the node is too old for min_score; upgrade it")
-        if later_facts and not reply.body.get("later_facts"):
-            raise Error("the node is too old for later_facts; upgrade it")
         page = Page(_found(reply, filter), reply.position, hint=reply.body.get("hint"))
         page.missing_shards = reply.body.get("missing_shards", [])
         if page.missing_shards and not partial:

@@ -14,22 +14,22 @@ import re
 import ssl
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote, unquote, urlencode
+from urllib.parse import quote, urlencode
 
 import httpx
 
 from ._connection import Connection, Request, Response
 from ._credentials import Credentials
 from ._endpoints import Endpoint, TLSFiles, tls_context
-from ._errors import Conflict, Error, InvalidRequest, LeaseLost, NotFound, OutcomeUnknown, Refused, Unavailable, refusal
+from ._errors import Error, LeaseLost, OutcomeUnknown, Refused, Unavailable, refusal
 from ._io import IO, AsyncIO, BlockingIO
 from ._local import LocalNode
-from ._values import encode, segment
+from ._values import encode
 
 if TYPE_CHECKING:
     from ._leases import Lease
@@ -197,41 +197,12 @@ class Session:
         try:
             async with nullcontext() if call.is_urgent else (await self.io.pool()).turn:
                 deadline = time.monotonic() + self.timeout + call.wait
-                try:
-                    return await self._rounds(call, deadline)
-                except InvalidRequest as error:
-                    if ", " not in call.headers.get("If-Lease", "") or "invalid lease name" not in str(error):
-                        raise
-                return await self._send_under_one_lease(call, deadline)
+                return await self._rounds(call, deadline)
         except Error as error:
             # These errors arise before a node looks up the key, so they say nothing about an earlier attempt.
             if call.key and call.is_in_doubt and (not isinstance(error, Refused) or error.status in (401, 429)):
                 raise _outcome_unknown(call.key, error) from None
             raise
-
-    async def _send_under_one_lease(self, call: Call, deadline: float) -> Reply:
-        """A node before release 0.3.0 takes one lease, so the outer ones are read just before the write.
-
-        A lease that has ended is sent instead of the innermost, so that a retry still gets its first outcome.
-        """
-        innermost, *outer = call.headers["If-Lease"].split(", ")
-        ended = [condition for condition in outer if not await self._is_held(condition, deadline)]
-        call.headers["If-Lease"] = ended[0] if ended else innermost
-        try:
-            return await self._rounds(call, deadline)
-        except Conflict:
-            if not ended:
-                raise
-        # A node refuses the lease of another shard without looking at it.
-        lease = unquote(ended[0])
-        raise LeaseLost(f"the lease {lease} is not held", 409, {"lease": lease})
-
-    async def _is_held(self, condition: str, deadline: float) -> bool:
-        name, _, token = unquote(condition).rpartition("/")
-        with suppress(NotFound):
-            read = Call("GET", f"/api/v2/leases/{segment(name)}")
-            return str((await replace(self, consistency=None)._rounds(read, deadline)).body["token"]) == token
-        return False
 
     async def _rounds(self, call: Call, deadline: float) -> Reply:
         failures: dict[Endpoint, _Failure] = {}
@@ -330,7 +301,7 @@ class Session:
             if status < 300:
                 return _Failure("the response is not JSON", may_have_written=True)
             text = body.decode(errors="replace").strip()
-            document = {"error": text or f"status {status} for {call.path}; check the URL, or upgrade the node"}
+            document = {"error": text or f"status {status} for {call.path}; check the URL"}
             if status == 404:
                 raise Refused(document["error"], status) from None
         if status in (200, 201) or (status == 202 and "erasure" in document):
