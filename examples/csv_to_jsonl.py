@@ -1,30 +1,29 @@
 #!/usr/bin/env python3
 """Converts a CSV file, as a spreadsheet saves it, to the JSON Lines that `mneme import` reads.
 
-usage: csv_to_jsonl.py FILE | mneme import -
+usage: csv_to_jsonl.py [--encoding NAME] FILE | mneme import -
 
 Each row is printed on the line that it has in the file, so that the import's errors name the right line.
 """
 
-import codecs
+import argparse
 import csv
-import io
 import json
 import sys
 from pathlib import Path
 
-UNREADABLE = "\ufffd"
 SEPARATORS = "\t;,"
 
 
-def decode(data: bytes) -> str:
-    """Reads UTF-16 if it has its mark, and otherwise UTF-8, unless most special characters are invalid in that."""
-    has_mark = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = data.decode("utf-16" if has_mark else "utf-8", "replace")
-    special = sum(not character.isascii() for character in text)
-    if text.count(UNREADABLE) > special / 2:
-        text = data.decode("cp1252", "replace")
-    return text.lstrip("\ufeff")
+def read_lines(file: Path, encoding: str) -> list[str]:
+    try:
+        with file.open(encoding=encoding) as text:
+            return text.readlines()
+    except UnicodeError:
+        advice = "save it as UTF-8, or name its encoding, such as --encoding cp1252 or --encoding utf-16"
+        sys.exit(f"error: {file} is not {encoding.upper().removesuffix('-SIG')}: {advice}")
+    except (LookupError, OSError) as error:
+        sys.exit(f"error: {error}")
 
 
 def read_row(lines: list[str], start: int, separator: str) -> tuple[list[str] | None, int]:
@@ -44,7 +43,7 @@ def find_header(lines: list[str]) -> tuple[list[str], str, int]:
             cells, size = read_row(lines, start, separator)
             if cells and "content" in map(str.lower, cells):
                 return unique_names(cells), separator, start + size
-    sys.exit("error: no column is named content")
+    sys.exit("error: no column is named content; if one is, name the file's encoding with --encoding")
 
 
 def unique_names(header: list[str]) -> list[str]:
@@ -57,15 +56,18 @@ def convert(row: dict[str, str]) -> dict[str, object]:
 
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description="Converts a CSV file to the JSON Lines that `mneme import` reads.")
+    parser.add_argument("file", type=Path)
+    parser.add_argument("--encoding", default="utf-8-sig", help="such as cp1252 or utf-16 (default: UTF-8)")
+    arguments = parser.parse_args()
     csv.field_size_limit(2**31 - 1)
-    lines = io.StringIO(decode(Path(sys.argv[1]).read_bytes()), newline=None).readlines()
+    lines = read_lines(arguments.file, arguments.encoding)
     names, separator, start = find_header(lines)
     sys.stdout.write("\n" * start)
     while start < len(lines):
         cells, size = read_row(lines, start, separator)
-        if cells is None or any(cells[len(names):]) or UNREADABLE in "".join(cells):
-            problem = "a stray quote, too many cells or an unreadable character"
-            print(f"error: line {start + 1} has {problem}", file=sys.stderr)
+        if cells is None or any(cells[len(names):]):
+            print(f"error: line {start + 1} has a stray quote or too many cells", file=sys.stderr)
             # The import counts an empty row as an error.
             sys.stdout.write("{}")
         elif "".join(cells).strip("`"):  # A copy from a chat can end with a code fence.

@@ -243,7 +243,12 @@ class Files(Recipes):
                     f"|{long}|form{number}\n")
                 text = start + table.replace("|", separator).replace("\n", end)
                 Path("memories.csv").write_bytes(mark + text.encode(encoding))
-                self.follow("CSV")
+                if encoding == "utf-8":
+                    self.follow("CSV")
+                else:
+                    self.assertIn("--encoding", self.follow("CSV", status=1))
+                    option = "--encoding " + ("utf-16" if mark else encoding)
+                    self.shell(f"python3 examples/csv_to_jsonl.py {option} memories.csv | mneme import -")
                 rows = {row["content"]: row for row in self.memories() if row["namespace"] == f"form{number}"}
                 self.assertEqual(sorted(rows), ['Café, "groß“; 5 €\nand more', long])
                 row = rows[min(rows)]
@@ -254,12 +259,12 @@ class Files(Recipes):
 
     def test_damaged_rows_of_csv(self):
         Path("memories.csv").write_bytes(
-            b'content,date\n"Two\nlines",\n"Unclosed,\nCaf\xc3\xa9,\n"Tea, green",\nToo,many,cells\nBad \xff byte,\n'
+            b'content,date\n"Two\nlines",\n"Unclosed,\nCaf\xc3\xa9,\n"Tea, green",\nToo,many,cells\n'
             b'Bad date,soon\n' + b"x" * 200_000 + b',\nLast,\n"Cut off')
         output = self.follow("CSV", status=1)
-        self.assertEqual(re.findall(r"line (\d+) has", output), ["4", "7", "8", "12"])
-        self.assertIn("line 9: date", output)
-        self.assertIn("line 10: content", output)
+        self.assertEqual(re.findall(r"line (\d+) has", output), ["4", "7", "11"])
+        self.assertIn("line 8: date", output)
+        self.assertIn("line 9: content", output)
         self.assertEqual(self.texts(), ["Café", "Last", "Tea, green", "Two\nlines"])
 
     def test_csv_with_one_column(self):
