@@ -48,12 +48,14 @@ let support: [Target] = [
         name: "TLS", dependencies: ["COpenSSL", "MnemeTLSInterface", "TextFormats", nioCore],
         path: "Sources/Support/TLS"),
     .target(
-        name: "HTTPServer", dependencies: ["TextFormats", "TLS", logging, nioCore, nioHTTP, nioPosix],
+        name: "HTTPServer",
+        dependencies: ["CMnemeHTTPDate", "TextFormats", "TLS", logging, nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPServer"),
-    // These two have a prefix because they are compiled into the programs that use `MnemeClient`.
+    // These three have a prefix because they are compiled into the programs that use `MnemeClient`.
+    .target(name: "CMnemeHTTPDate", path: "Sources/Support/CHTTPDate"),
     .target(name: "MnemeTLSInterface", dependencies: [nioCore], path: "Sources/Support/TLSInterface"),
     .target(
-        name: "MnemeHTTPClient", dependencies: ["MnemeTLSInterface", nioCore, nioHTTP, nioPosix],
+        name: "MnemeHTTPClient", dependencies: ["CMnemeHTTPDate", "MnemeTLSInterface", nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPClient"),
     .target(
         name: "LegacySync", dependencies: ["MnemeHTTPClient", "MnemeTLSInterface", "TextFormats", nioCore],
@@ -344,9 +346,11 @@ let tests: [Target] = [
     .testTarget(
         name: "APITests",
         dependencies: [
-            "API", "Client", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "Operations", "Raft", "Server", "Service",
-            "StateMachine", "MnemeStore", "TestSupport", "TextFormats", "Webhooks", logging,
-        ]),
+            "API", "Client", "HTTPServer", "JSON", "MCP", "MnemeCrypto", "MnemeHTTPClient", "Operations",
+            "Raft", "Server", "Service", "StateMachine", "MnemeStore", "TestFiles", "TestSupport", "TextFormats",
+            "Webhooks", logging, nioCore, nioPosix,
+        ],
+        exclude: ["Fixtures"]),
     .testTarget(
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
     .testTarget(name: "ClientTests", dependencies: ["Client", "JSON", "TestSupport"]),

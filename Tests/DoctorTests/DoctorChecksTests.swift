@@ -74,7 +74,9 @@ struct DoctorChecksTests {
 
     @Test func `an HTTP date is parsed, and other text is rejected`() {
         #expect(HTTPDate.seconds("Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
-        for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "1 2 3 4 5"] { #expect(HTTPDate.seconds(text) == nil) }
+        for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "Sun, 06 Nov 1994 08:49:37 GMT+1", "1 2 3 4 5"] {
+            #expect(HTTPDate.seconds(text) == nil)
+        }
     }
 
     @Test func `text from a server cannot forge an output line`() {
