@@ -58,7 +58,7 @@ struct ExtractionTests {
         plain(
             await fixture.send(
                 "POST", "/api/v1/memories", headers: [("content-type", "application/json")], bytes: bytes),
-            400, ExtractionTests.syntax + "invalid UTF-8")
+            400, ExtractionTests.syntax + "not UTF-8")
         plain(
             await fixture.send("POST", "/api/v1/memories", json: #"{"title":"\ud800","content":"c"}"#), 400,
             ExtractionTests.syntax + "lone surrogate")

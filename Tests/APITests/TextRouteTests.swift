@@ -38,16 +38,19 @@ struct TextRouteTests {
         }
     }
 
-    @Test("a body can be UTF-8 or UTF-16 with a byte-order mark")
+    @Test("a body is UTF-8, and may begin with a byte-order mark")
     func marks() async throws {
         let fixture = try APIFixture()
         let json = #"{"title":"Grüße","content":"c"}"#
         let wide = ("\u{FEFF}" + json).utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-        for bytes in [[0xEF, 0xBB, 0xBF] + Array(json.utf8), wide] {
-            let response = await fixture.send(
-                "POST", "/api/v1/memories", headers: [("content-type", "application/json")], bytes: bytes)
-            #expect(response.status == 201 && response.json["title"] == "Grüße", "\(response.text)")
-        }
+        let headers = [("content-type", "application/json")]
+        let marked = await fixture.send(
+            "POST", "/api/v1/memories", headers: headers, bytes: [0xEF, 0xBB, 0xBF] + Array(json.utf8))
+        #expect(marked.status == 201, "\(marked.text)")
+        #expect(marked.json["title"] == "Grüße")
+        let refused = await fixture.send("POST", "/api/v1/memories", headers: headers, bytes: wide)
+        #expect(refused.status == 400)
+        #expect(refused.text.hasSuffix("not UTF-8: save it as UTF-8"))
         #expect(await fixture.send("GET", "/api/v1/stats").json["total"] == 1)
     }
 

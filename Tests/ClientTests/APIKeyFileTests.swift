@@ -31,4 +31,23 @@ import Testing
         }
         #expect(node.requests.map { $0.headers["x-api-key"] } == ["old", "new", "new", "bad"])
     }
+
+    @Test func `a key file may begin with a byte-order mark`() throws {
+        let path = NSTemporaryDirectory() + "/key-\(UUID())"
+        defer { unlink(path) }
+        try Data("\u{FEFF}key\r\n".utf8).write(to: URL(fileURLWithPath: path))
+        #expect(try APIKeyFile.key(at: path) == "key")
+        #expect(try ModelAPIKey(variable: "KEY", in: ["KEY_FILE": path])?.authorization == "Bearer key")
+    }
+
+    @Test(arguments: [[0xFF, 0xFE, 0x6B, 0], [0x6B, 0], [0, 0x6B], [0x6B, 0xE9]] as [[UInt8]])
+    func `a key file in another encoding is named`(content: [UInt8]) throws {
+        let path = NSTemporaryDirectory() + "/key-\(UUID())"
+        defer { unlink(path) }
+        try Data(content).write(to: URL(fileURLWithPath: path))
+        let own = #expect(throws: ClientError.self) { try APIKeyFile.key(at: path) }
+        #expect(own?.description.hasSuffix("\(path) is not UTF-8: save it as UTF-8") == true)
+        let model = #expect(throws: ModelAPIError.self) { try ModelAPIKey(variable: "KEY", in: ["KEY_FILE": path]) }
+        #expect(model?.description == "the file in KEY_FILE, \(path), is not UTF-8: save it as UTF-8")
+    }
 }

@@ -40,7 +40,7 @@ struct LanguageModelTests {
                 "MNEME_LLM_MODEL": "small", "MNEME_LLM_KEY": Self.key,
             ]
             let model = try #require(
-                LegacySettings(environment, isCalledByLegacyName: false).languageModel(for: .smart))
+                try LegacySettings(environment, isCalledByLegacyName: false).languageModel(for: .smart))
             for _ in 0..<count {
                 do { answers.append(try await model.complete("Task", about: text, purpose: "asking")) } catch {
                     answers.append("failed: \(error)")

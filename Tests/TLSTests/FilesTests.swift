@@ -102,7 +102,9 @@ struct FilesTests {
         let text = try String(decoding: TextFile.read(certificate), as: UTF8.self)
         let damaged = try made.write(text.replacing("MII", with: "MIJ"), to: "damaged.pem")
         let nothing = try made.write("", to: "nothing.pem")
+        let wide = try made.write(text.map { "\($0)\0" }.joined(), to: "wide.pem")
         let cases: [(String, String, String)] = [
+            (wide, key, "failed to read TLS cert from \(wide): not UTF-8: save it as UTF-8, in the PEM format"),
             ("/none.pem", key, "failed to read TLS cert from /none.pem: No such file or directory"),
             (certificate, "/none.key", "failed to read TLS key from /none.key: No such file or directory"),
             (made.directory, key, "failed to read TLS cert from \(made.directory): Is a directory"),

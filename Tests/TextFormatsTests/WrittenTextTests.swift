@@ -8,28 +8,17 @@ import struct RaftCore.SplitMix64
 @Suite struct WrittenTextTests {
     private static let text = "{\"title\":\"Grüße 🎉\",\r\n\"n\":1}"
 
-    private static func utf16(_ text: String, isLittle: Bool) -> [UInt8] {
-        ("\u{FEFF}" + text).utf16.flatMap { unit in
-            let pair = [UInt8(unit >> 8), UInt8(unit & 0xFF)]
-            return isLittle ? pair.reversed() : pair
-        }
-    }
-
-    @Test func `a byte order mark selects the encoding and is removed`() {
+    @Test func `UTF-8 is returned without its byte-order mark`() {
         let plain = Array(Self.text.utf8)
         #expect(WrittenText.utf8(plain) == plain)
         #expect(WrittenText.utf8([0xEF, 0xBB, 0xBF] + plain) == plain)
-        #expect(WrittenText.utf8(Self.utf16(Self.text, isLittle: true)) == plain)
-        #expect(WrittenText.utf8(Self.utf16(Self.text, isLittle: false)) == plain)
-        let wide = ("\u{FEFF}" + Self.text).unicodeScalars.map(\.value)
-        #expect(
-            WrittenText.utf8(wide.flatMap { [UInt8($0 & 255), UInt8($0 >> 8 & 255), UInt8($0 >> 16), 0] }) == plain)
-        #expect(
-            WrittenText.utf8(wide.flatMap { [0, UInt8($0 >> 16), UInt8($0 >> 8 & 255), UInt8($0 & 255)] }) == plain)
         #expect(WrittenText.utf8([]) == [])
-        // Invalid UTF-16 (an odd byte count, a lone surrogate) is returned unchanged.
-        #expect(WrittenText.utf8([0xFF, 0xFE, 0x41]) == [0xFF, 0xFE, 0x41])
-        #expect(WrittenText.utf8([0xFF, 0xFE, 0x00, 0xD8]) == [0xFF, 0xFE, 0x00, 0xD8])
+    }
+
+    @Test(
+        arguments: [[0xFF, 0xFE, 0x41, 0], [0xFE, 0xFF, 0, 0x41], [0x41, 0], [0, 0x41], [0x41, 0xE9]] as [[UInt8]])
+    func `UTF-16 with or without a mark, and Latin-1, are refused`(bytes: [UInt8]) {
+        #expect(WrittenText.utf8(bytes) == nil)
     }
 
     @Test(arguments: [

@@ -1,5 +1,6 @@
 import Foundation
 import Posix
+import TextFormats
 
 /// A small file of settings, which is replaced atomically and keeps its owner and mode.
 package struct SettingsFile: Sendable {
@@ -49,6 +50,12 @@ package struct SettingsFile: Sendable {
             rename(temporary, path + ".new")
             throw ToolError("cannot write \(path) (its new content is in \(path).new): \(error.localizedDescription)")
         }
+    }
+
+    /// Returns the UTF-8 of this file's content, without a byte-order mark.
+    package func text(of content: [UInt8]) throws(ToolError) -> [UInt8] {
+        guard let text = WrittenText.utf8(content) else { throw ToolError("\(path) is \(WrittenText.notUTF8)") }
+        return text
     }
 
     /// Returns the content, which is empty if the file does not exist.

@@ -49,7 +49,7 @@ package enum ImportFile {
         if compressionMagics.contains(where: { bytes.starts(with: $0) }) {
             throw ToolError("\(path) is compressed: unpack it first. For an export of conversations, use `mneme mine`")
         }
-        let text = WrittenText.utf8(bytes)
+        let text = ImportedText.utf8(bytes)
         if text.allSatisfy({ " \t\r\n".utf8.contains($0) }) {
             throw ToolError("\(path) is neither a database nor a JSON export: it is empty")
         }
@@ -75,7 +75,7 @@ package enum ImportFile {
     static func beginsWithLines(_ head: [UInt8]) -> Bool {
         guard !compressionMagics.contains(where: head.starts) else { return false }
         // Decoding repairs a character that the end of `head` has cut.
-        let text = Array(String(decoding: WrittenText.utf8(head), as: UTF8.self).utf8)
+        let text = Array(String(decoding: ImportedText.utf8(head), as: UTF8.self).utf8)
         do {
             let value = try JSONValue.parse(text)
             return value["memories"] == nil

@@ -1,6 +1,5 @@
 import JSON
 import Posix
-import TextFormats
 
 /// Reads the elements of a JSON array, or the lines of JSON Lines, one at a time.
 ///
@@ -23,9 +22,10 @@ package struct RecordReader {
         self.stream = stream
         self.path = path
         self.isLines = isLines
-        chunk = try stream.next() ?? []
-        let isWide = [[0xFF, 0xFE], [0xFE, 0xFF], [0, 0, 0xFE, 0xFF]].contains { [chunk] in chunk.starts(with: $0) }
-        chunk = WrittenText.utf8(isWide ? try stream.remainder(after: chunk, of: path) : chunk)
+        let start = try stream.next() ?? []
+        chunk = try ImportedText.utf8(start: start) { () throws(ToolError) in
+            try stream.remainder(after: start, of: path)
+        }
     }
 
     /// Returns the next record, or nil at the end. After an error, reading continues with the following record.
@@ -67,7 +67,7 @@ package struct RecordReader {
             case 0x0A: line += 1
             case 0x20, 0x09, 0x0D, UInt8(ascii: ","): break
             // Joined files may each have a byte-order mark.
-            case 0xEF, 0xBB, 0xBF: break
+            case let byte where ImportedText.utf8Mark.contains(byte): break
             case UInt8(ascii: "[") where !isInArray, UInt8(ascii: "]") where isInArray: isInArray.toggle()
             default: return true
             }

@@ -121,7 +121,7 @@ public enum Program {
     /// - Throws: `CommandFailure`, or another error whose description is to be printed after `Error:`.
     package static func run(_ words: [String], in host: HostContext) async throws -> [String]? {
         let environment = ProcessInfo.processInfo.environment
-        let settings = LegacySettings(environment, isCalledByLegacyName: host.isCalledAsAIMemory)
+        let settings = try LegacySettings(environment, isCalledByLegacyName: host.isCalledAsAIMemory)
         if host.isCalledAsAIMemory { settings.announce() }
         let arguments = try Arguments(words, program: host.isCalledAsAIMemory ? legacy : mneme)
         switch arguments.request {

@@ -2,6 +2,7 @@ import Foundation
 import JSON
 import MCP
 import PersonalNode
+import Posix
 import TextFormats
 
 /// The v0.6.3 settings from the environment and from `~/.config/ai-memory/config.toml`.
@@ -26,7 +27,8 @@ public struct LegacySettings: Sendable {
 
     /// - Parameter isCalledByLegacyName: Whether the program was invoked as `ai-memory`. Only then is the configuration
     ///   file read and the default database used when none is specified.
-    public init(_ environment: [String: String], isCalledByLegacyName: Bool) {
+    /// - Throws: if the file is not UTF-8. Ignoring it could select the wrong store, or leave a store unprotected.
+    public init(_ environment: [String: String], isCalledByLegacyName: Bool) throws(ToolError) {
         self.environment = environment.filter { !$0.value.isEmpty }
         self.isCalledByLegacyName = isCalledByLegacyName
         path = PersonalDirectory.home(environment) + "/.config/ai-memory/config.toml"
@@ -35,8 +37,9 @@ public struct LegacySettings: Sendable {
             if FileManager.default.fileExists(atPath: path) { unreadablePath = path }
             return
         }
+        guard let text = WrittenText.utf8(Array(data)) else { throw ToolError("\(path) is \(WrittenText.notUTF8)") }
         isLoaded = true
-        read(String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self))
+        read(String(decoding: text, as: UTF8.self))
     }
 
     /// Returns a value from the configuration file.

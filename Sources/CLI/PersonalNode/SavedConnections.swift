@@ -62,7 +62,7 @@ public struct SavedConnections: Sendable {
         file = SettingsFile(path: Self.directory(environment) + "/connections.json")
         // A service account may be unable to enter its home directory, and has no connections then.
         guard access(file.path, F_OK) == 0 else { return }
-        let bytes = try file.read()
+        let bytes = try file.text(of: file.read())
         let remedy = "correct or delete \(file.path)"
         let json: JSONValue
         do { json = try JSONValue.parse(bytes) } catch {

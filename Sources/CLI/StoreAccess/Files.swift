@@ -1,5 +1,6 @@
 import ClusterTools
 import Foundation
+import Import
 import MnemeCrypto
 import Posix
 import TextFormats
@@ -141,7 +142,7 @@ package enum Input {
             bytes += bytesRead
             guard bytes.count <= bytesMax else { throw ToolError("\(name) exceeds max size of \(bytesMax) bytes") }
         }
-        return WrittenText.utf8(bytes)
+        return ImportedText.utf8(bytes)
     }
 
     /// Reads the next chunk, or returns nil at the end of the input.

@@ -49,8 +49,13 @@ public struct APIFailure: Error {
     /// type.
     public static func syntax(_ error: JSONError) -> APIFailure {
         if case .duplicateKey = error.kind { return shape(error.description) }
-        return APIFailure(response: .text(400, "Failed to parse the request body as JSON: \(error.description)"))
+        return APIFailure(response: .text(400, syntaxPrefix + error.description))
     }
+
+    /// The 400 failure for a body that is not UTF-8.
+    static var encoding: APIFailure { APIFailure(response: .text(400, syntaxPrefix + WrittenText.notUTF8)) }
+
+    private static let syntaxPrefix = "Failed to parse the request body as JSON: "
     private static let shapePrefix = "Failed to deserialize the JSON body into the target type: "
 
     /// Creates the 422 failure for valid JSON that has a missing field or a value of the wrong type.

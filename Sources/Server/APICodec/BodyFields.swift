@@ -21,9 +21,10 @@ public enum JSONBody {
         if request.bodyExceedsLimit || request.body.count > bytesMax {
             throw .bodyTooLarge(bytesMax: bytesMax, hint: hint)
         }
+        guard let text = WrittenText.utf8(request.body) else { throw .encoding }
         let limits = JSONValue.ElementLimits(perContainer: listItemsMax, total: itemsMax)
         do throws(JSONValue.LimitedParseError) {
-            return try JSONValue.parse(WrittenText.utf8(request.body), verbatim: verbatim, within: limits)
+            return try JSONValue.parse(text, verbatim: verbatim, within: limits)
         } catch {
             switch error {
             case .syntax(let error): throw .syntax(error)

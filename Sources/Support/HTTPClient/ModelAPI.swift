@@ -88,7 +88,10 @@ package struct ModelAPIKey: Sendable, CustomStringConvertible {
             guard let bytes = try? FileHandle(forReadingAtPath: path)?.read(upToCount: Self.bytesMax + 1) else {
                 throw ModelAPIError("\(source) is missing, empty or unreadable; check its path and permissions")
             }
-            text = String(decoding: bytes, as: UTF8.self)
+            guard let decoded = KeyText.decoded(bytes) else {
+                throw ModelAPIError("\(source), \(path), is \(KeyText.notUTF8)")
+            }
+            text = decoded
         }
         secret = text.trimmingCharacters(in: .whitespacesAndNewlines)
         guard !secret.isEmpty, text.utf8.count <= Self.bytesMax, secret.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })

@@ -1,4 +1,5 @@
 import COpenSSL
+import TextFormats
 
 /// Reads certificates and keys from PEM files.
 ///
@@ -50,7 +51,9 @@ enum PEMFile {
 
     private static func bytes(_ path: String, _ role: String) throws(TLSError) -> [UInt8] {
         do throws(TextFile.Problem) { return try TextFile.read(path) } catch {
-            throw .unusable("failed to read \(role) from \(path): \(error.reason)")
+            // A binary certificate or key is not UTF-8 either.
+            let format = error.reason == WrittenText.notUTF8 ? ", in the PEM format" : ""
+            throw .unusable("failed to read \(role) from \(path): \(error.reason)\(format)")
         }
     }
 

@@ -1,5 +1,7 @@
 // File input for certificates, keys and allowlists.
 
+import TextFormats
+
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)
@@ -19,7 +21,7 @@ enum TextFile {
         var reason: String
     }
 
-    /// Returns the file's bytes without a leading UTF-8 byte order mark.
+    /// Returns the file's UTF-8 without a byte-order mark.
     static func read(_ path: String) throws(Problem) -> [UInt8] {
         guard let file = fopen(path, "rb") else { throw Problem(reason: String(cString: strerror(errno))) }
         defer { fclose(file) }
@@ -33,7 +35,7 @@ enum TextFile {
         }
         // Opening a directory succeeds, so that error shows up only here.
         guard ferror(file) == 0 else { throw Problem(reason: String(cString: strerror(errno))) }
-        let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
-        return bytes.starts(with: byteOrderMark) ? Array(bytes.dropFirst(byteOrderMark.count)) : bytes
+        guard let text = WrittenText.utf8(bytes) else { throw Problem(reason: WrittenText.notUTF8) }
+        return text
     }
 }

@@ -1,40 +1,18 @@
+import Foundation
+
 /// Decodes and validates user-supplied text. Every interface and file reader uses it for its input.
 ///
-/// It defines which byte order marks and line endings are accepted, and describes rejected characters. Text that can be
-/// stored as it is stays unchanged.
+/// It defines which encoding and line endings are accepted, and describes rejected characters. Text that can be stored
+/// as it is stays unchanged.
 public enum WrittenText {
-    /// Converts text to UTF-8 without a byte order mark. UTF-16 and UTF-32 are detected by their marks. Input without a
-    /// mark, or that is invalid for its mark, is returned unchanged.
-    public static func utf8(_ bytes: [UInt8]) -> [UInt8] {
-        // Fast path: only these bytes can start a byte order mark, and JSON never starts with them.
-        guard let first = bytes.first, first >= 0xEF || first == 0 else { return bytes }
-        if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
-        let decoded: String? =
-            if bytes.starts(with: [0xFF, 0xFE, 0, 0]) {
-                String(validating: units(bytes, as: UInt32.self, isLittle: true), as: UTF32.self)
-            } else if bytes.starts(with: [0, 0, 0xFE, 0xFF]) {
-                String(validating: units(bytes, as: UInt32.self, isLittle: false), as: UTF32.self)
-            } else if bytes.starts(with: [0xFF, 0xFE]) {
-                String(validating: units(bytes, as: UInt16.self, isLittle: true), as: UTF16.self)
-            } else if bytes.starts(with: [0xFE, 0xFF]) {
-                String(validating: units(bytes, as: UInt16.self, isLittle: false), as: UTF16.self)
-            } else {
-                nil
-            }
-        return decoded.map { Array($0.utf8) } ?? bytes
-    }
+    /// The cause and the remedy for bytes that `utf8` refuses.
+    public static let notUTF8 = "not UTF-8: save it as UTF-8"
 
-    /// Returns the code units after the byte order mark. An incomplete last unit makes the result invalid.
-    private static func units<Unit: FixedWidthInteger>(_ bytes: [UInt8], as _: Unit.Type, isLittle: Bool) -> [Unit] {
-        let width = Unit.bitWidth / 8
-        var units: [Unit] = []
-        units.reserveCapacity(bytes.count / width)
-        for start in stride(from: width, to: bytes.count, by: width) {
-            guard start + width <= bytes.count else { return [0xD800] }
-            let unit = bytes[start..<(start + width)]
-            units.append((isLittle ? Array(unit.reversed()) : Array(unit)).reduce(Unit(0)) { $0 << 8 | Unit($1) })
-        }
-        return units
+    /// Returns UTF-8 without its byte-order mark, or nil for another encoding.
+    public static func utf8(_ bytes: [UInt8]) -> [UInt8]? {
+        // UTF-16 without a mark can be valid UTF-8, but has null bytes.
+        guard let text = String(bytes: bytes, encoding: .utf8), strlen(text) == text.utf8.count else { return nil }
+        return text.utf8.count == bytes.count ? bytes : Array(text.utf8)
     }
 
     /// Removes surrounding whitespace. Names are trimmed so that invisible characters cannot make two names differ.

@@ -289,12 +289,25 @@ class FleetExports(unittest.TestCase):
 
 class KeyFiles(Team):
     def test_commands_read_a_key_file_as_a_node_does(self):
-        for encoding in "utf-8", "utf-16-le", "utf-16-be", "utf-32-le":
-            (self.ada.home / "key").write_text(f"\ufeff{self.key}\r\n", encoding)
-            self.ada.prepare("""
-                MNEME_API_KEY= MNEME_API_KEY_FILE=~/key mneme keys list
-                mneme connection add work --endpoints $MNEME_ENDPOINTS --api-key-file ~/key
-                MNEME_API_KEY= mneme keys list --connection work""")
+        (self.ada.home / "key").write_text(f"\ufeff{self.key}\r\n", "utf-8")
+        self.ada.prepare("""
+            MNEME_API_KEY= MNEME_API_KEY_FILE=~/key mneme keys list
+            mneme connection add work --endpoints $MNEME_ENDPOINTS --api-key-file ~/key
+            MNEME_API_KEY= mneme keys list --connection work""")
+
+    def test_a_file_in_another_encoding_is_named(self):
+        commands = {
+            "key": "MNEME_API_KEY= MNEME_API_KEY_FILE=~/key mneme keys list",
+            "shared": "mneme serve --data-dir ~/data --api-key-file ~/shared",
+            ".config/ai-memory/config.toml": "ln -sf $(command -v mneme) ~/ai-memory; ~/ai-memory list",
+            ".config/mneme/connections.json": "mneme connection list",
+        }
+        for name, command in commands.items():
+            file = self.ada.home / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            for encoding in "utf-16", "utf-16-le":
+                file.write_text(self.key, encoding)
+                self.ada.prepare(f"({command} 2>&1 || true) | grep '{name}.* not UTF-8: save it as UTF-8'")
 
 
 if __name__ == "__main__":

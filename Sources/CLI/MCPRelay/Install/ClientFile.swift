@@ -77,14 +77,14 @@ public struct ClientFile {
 
     /// Returns what Mneme's hooks in this file do.
     public func hookActions() throws(ToolError) -> Set<HookAction> {
-        let editor = json(Self.text(of: try file.read()), section: HookSet.section)
+        let editor = json(try file.text(of: file.read()), section: HookSet.section)
         return Set(client.hookEvents.filter { editor.hasHook(for: $0.name) }.map(\.action))
     }
 
     /// Returns the events whose hooks in this file Codex skips, because its `settings` have no approval for them.
     public func unapprovedHooks(in settings: ClientFile) throws(ToolError) -> [String] {
-        let editor = json(Self.text(of: try file.read()), section: HookSet.section)
-        let keys = try TOMLConfigEditor(Self.text(of: try settings.file.read()), lineEnd: "\n").keys()
+        let editor = json(try file.text(of: file.read()), section: HookSet.section)
+        let keys = try TOMLConfigEditor(settings.file.text(of: settings.file.read()), lineEnd: "\n").keys()
         return client.hookEvents.map(\.name).filter { event in
             guard let position = editor.ownHandler(for: event)?.position else { return false }
             let snakeCase = event.map { $0.isUppercase ? "_" + $0.lowercased() : String($0) }.joined().dropFirst()
@@ -137,9 +137,8 @@ public struct ClientFile {
     }
 
     private func settings(in content: [UInt8]) throws(ToolError) -> Settings {
-        let bytes = Self.text(of: content)
+        let bytes = try file.text(of: content)
         do throws(ToolError) {
-            guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
             if client == .codex {
                 return Settings(path: path, entry: try TOMLConfigEditor(bytes, lineEnd: "\n").entry(), json: nil)
             }
@@ -151,10 +150,9 @@ public struct ClientFile {
     }
 
     func edited(_ content: [UInt8], _ change: Change) throws(ToolError) -> [UInt8] {
-        let bytes = Self.text(of: content)
+        let bytes = try file.text(of: content)
         let byteOrderMark = Array(content.dropLast(bytes.count))
         do throws(ToolError) {
-            guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
             switch change {
             case .entry(let entry) where client == .codex:
                 return try byteOrderMark + TOMLConfigEditor(bytes, lineEnd: Self.lineEnd(of: bytes)).setting(entry)
@@ -174,11 +172,6 @@ public struct ClientFile {
     }
 
     private static func lineEnd(of bytes: [UInt8]) -> String { bytes.contains(0x0d) ? "\r\n" : "\n" }
-
-    /// Returns the content without its byte order mark.
-    private static func text(of content: [UInt8]) -> [UInt8] {
-        content.starts(with: [0xef, 0xbb, 0xbf]) ? Array(content.dropFirst(3)) : content
-    }
 }
 
 extension ClientFile.Change {

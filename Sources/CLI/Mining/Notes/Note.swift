@@ -27,7 +27,7 @@ extension Conversation {
     /// Reads a note. Its title is that of its front matter, the heading with which it begins, or its file name. The
     /// front matter stays in the text.
     init(note file: ExportFile, _ ids: NoteIDs) throws(ToolError) {
-        let bytes = WrittenText.utf8(try file.open().remainder(of: file.path))
+        let bytes = ImportedText.utf8(try file.open().remainder(of: file.path))
         guard !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) else {
             throw ToolError("\(file.path) is not UTF-8: save it as UTF-8, or as UTF-16 with a byte-order mark")
         }

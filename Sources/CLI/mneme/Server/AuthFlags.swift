@@ -39,7 +39,7 @@ struct AuthFlags: ParsableArguments {
 
     func sharedKey() throws -> String? {
         if let apiKeyFile { return try Self.checked(KeyFile.key(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
-        let legacy = LegacySettings(
+        let legacy = try LegacySettings(
             ProcessInfo.processInfo.environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
         if let path = legacy.unreadablePath {
             throw ToolError(
@@ -78,12 +78,12 @@ enum KeyFile {
 
     /// Returns the file's text without a byte-order mark or surrounding whitespace.
     static func text(_ path: String) throws -> String {
-        do {
-            let data = try FileHandle(forReadingFrom: URL(fileURLWithPath: path)).readToEnd() ?? Data()
-            return WrittenText.trimmed(String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self))
-        } catch {
+        let data: Data
+        do { data = try FileHandle(forReadingFrom: URL(fileURLWithPath: path)).readToEnd() ?? Data() } catch {
             throw ToolError("cannot read \(path): \(error.localizedDescription)")
         }
+        guard let text = WrittenText.utf8(Array(data)) else { throw ToolError("\(path) is \(WrittenText.notUTF8)") }
+        return WrittenText.trimmed(String(decoding: text, as: UTF8.self))
     }
 
     /// Returns the bytes of the first PEM block with this label.

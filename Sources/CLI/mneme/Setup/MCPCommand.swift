@@ -41,7 +41,7 @@ struct MCPCommand: ParsableCommand {
 
         func run() async throws {
             let environment = ProcessInfo.processInfo.environment
-            let legacy = LegacySettings(environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
+            let legacy = try LegacySettings(environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
             var offer = ServerCapabilities()
             offer.profile = profile
             if profile == .agent {

@@ -28,8 +28,9 @@ struct ClusterBody {
         guard !request.bodyExceedsLimit, request.body.count <= bytesMax else {
             throw .error(413, "the body exceeds \(bytesMax) bytes")
         }
+        guard let text = WrittenText.utf8(request.body) else { throw .badRequest("the body is \(WrittenText.notUTF8)") }
         let value: JSONValue
-        do throws(JSONError) { value = try JSONValue.parse(WrittenText.utf8(request.body)) } catch {
+        do throws(JSONError) { value = try JSONValue.parse(text) } catch {
             throw .badRequest("the body is not valid JSON: \(error.description)")
         }
         guard case .object(let object) = value else {

@@ -1,4 +1,5 @@
 import JSON
+import Operations
 
 /// A JSON-RPC error object.
 public struct RPCError: Error, Sendable {
@@ -47,12 +48,13 @@ public struct RPCMessage: Sendable {
 
     /// Parses one message. As in v0.6.3, valid JSON that is not a request is also a parse error.
     public init(parsing bytes: [UInt8]) throws(RPCError) {
+        guard let text = WrittenText.utf8(bytes) else { throw RPCError(.parse, "parse error: \(WrittenText.notUTF8)") }
         let document: JSONValue
         do {
-            document = try JSONValue.parse(bytes.starts(with: [0xef, 0xbb, 0xbf]) ? Array(bytes[3...]) : bytes)
+            document = try JSONValue.parse(text)
         } catch {
             var failure = RPCError(.parse, "parse error: \(error)")
-            failure.requestID = Self.id(despiteLoneSurrogatesIn: bytes)
+            failure.requestID = Self.id(despiteLoneSurrogatesIn: text)
             throw failure
         }
         if case .array = document {
