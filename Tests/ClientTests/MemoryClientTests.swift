@@ -28,16 +28,24 @@ struct MemoryClientTests {
         return receipt
     }
 
-    @Test(arguments: [true, false])
-    func `remember skips the related memories, if the node has that option`(hasOption: Bool) async throws {
-        let node = try ScriptedNode { request in
-            request.body.contains("related") && !hasOption
-                ? .json(400, #"{"error":"unknown field 'related' in the body, so nothing was done"}"#)
-                : .json(201, #"{"created":true,"id":"id-1","related":[]}"#)
-        }
+    @Test func `remember skips the related memories`() async throws {
+        let node = try ScriptedNode { _ in .json(201, #"{"created":true,"id":"id-1","related":[]}"#) }
         defer { node.stop() }
         #expect(try await client([node.endpoint]).remember(content: "Tea") == .remembered(id: "id-1", isNew: true))
-        #expect(node.requests.map { $0.body.contains(#""related":false"#) } == (hasOption ? [true] : [true, false]))
+        #expect(node.requests.map { $0.body.contains(#""related":false"#) } == [true])
+    }
+
+    @Test func `a list that does not confirm its filter or subtree is refused`() async throws {
+        let node = try ScriptedNode { _ in .json(200, #"{"memories":[]}"#) }
+        defer { node.stop() }
+        var filtered = MemoryFilter()
+        filtered.metadata = ["user": "ann"]
+        var subtree = MemoryFilter(namespace: "users")
+        subtree.reachesSubtree = true
+        for (filter, name) in [(filtered, "filter"), (subtree, "subtree")] {
+            let error = await #expect(throws: ClientError.self) { try await client([node.endpoint]).list(filter) }
+            #expect(error?.description.contains("did not confirm the \(name)") == true)
+        }
     }
 
     @Test func `dead, leaderless and silent nodes are skipped, and all attempts use the same key`() async throws {

@@ -10,20 +10,18 @@ import Testing
 
 /// Projects in stores that cannot register them.
 struct ProjectResolverTests {
-    /// Returns the namespace of the directory `OWNER/shop` in a store that answers reads of records with a status.
-    private func namespace(
-        of owner: String, to intent: ProjectResolver.Intent = .write, records status: Int, key: JSONValue = .null
-    ) async throws -> String {
+    /// Resolves a project for a write, in a store whose disk is full and which answers reads of records with a status.
+    private func resolveForWrite(records status: Int) async throws {
         let node = try ScriptedNode { request in
             switch request.target {
-            case "/api/v2/read": .json(status, #"{"error":"it needs feature level 10"}"#)
+            case "/api/v2/read": .json(status, "{}")
             case "/api/v2/write": .json(503, #"{"error":"this node's disk is nearly full"}"#)
-            default: .json(200, #"{"id":\#(key.text),"standard_id":null}"#)
+            default: .json(200, #"{"id":null,"standard_id":null}"#)
             }
         }
         defer { node.stop() }
-        return try await ProjectResolver(.cluster([node.endpoint]), options: ClientOptions())
-            .project(of: Checkout("/nonexistent/\(owner)/shop"), to: intent).namespace
+        _ = try await ProjectResolver(.cluster([node.endpoint]), options: ClientOptions())
+            .project(of: Checkout("/nonexistent/acme/shop"), to: .write)
     }
 
     @Test func `a project that a full disk cannot register can be read`() async throws {
@@ -37,18 +35,13 @@ struct ProjectResolverTests {
         #expect(project.namespace.hasPrefix("shop"))
     }
 
-    @Test(arguments: [404, 503]) func `projects of one name are apart without records`(status: Int) async throws {
-        #expect(try await namespace(of: "acme", records: status).hasPrefix("shop/@acme."))
-        #expect(try await namespace(of: "globex", records: status).hasPrefix("shop/@globex."))
+    @Test func `a project is refused by a server without records`() async throws {
+        let failure = await #expect(throws: CallFailure.self) { try await resolveForWrite(records: 404) }
+        #expect(failure?.description.contains("has no records") == true)
     }
 
-    @Test(arguments: ["shop", "shop/@globex.5d01c7"])
-    func `without records, store keeps its namespace until a project sees it`(existing: String) async throws {
-        let node = try ScriptedNode { request in
-            .json(
-                request.target == "/api/v2/read" ? 404 : 200,
-                #"{"error":"not found","namespaces":[{"namespace":"\#(existing)"}]}"#)
-        }
+    @Test(arguments: [200, 404]) func `store uses the project, except on a server of v0.6.3`(status: Int) async throws {
+        let node = try ScriptedNode { _ in .json(status, "{}") }
         defer { node.stop() }
         let root = NSTemporaryDirectory() + UUID().uuidString
         for name in ["objects", "refs"] {
@@ -62,15 +55,10 @@ struct ProjectResolverTests {
         let (checkout, client) = (Checkout(root), MemoryClient(endpoints: [node.endpoint], options: ClientOptions()))
         try FileManager.default.removeItem(atPath: root)
         #expect(checkout.legacyName == "shop")
-        #expect(await checkout.replaces("shop", in: client) == (existing != "shop"))
-    }
-
-    @Test func `with keys and without records, a project only reads`() async throws {
-        #expect(try await namespace(of: "acme", to: .read, records: 503, key: "k") == "shop")
-        await #expect(throws: ProjectConflict.self) { try await namespace(of: "acme", records: 503, key: "k") }
+        #expect(await checkout.replaces("shop", in: client) == (status == 200))
     }
 
     @Test func `a project does not write under a name that it could not register`() async throws {
-        await #expect(throws: CallFailure.self) { try await namespace(of: "acme", records: 200) }
+        await #expect(throws: CallFailure.self) { try await resolveForWrite(records: 200) }
     }
 }

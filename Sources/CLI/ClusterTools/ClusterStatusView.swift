@@ -57,7 +57,7 @@ public struct ClusterStatusView: Sendable {
         return table.text + otherMembers + verdict + dials + sites + storage + model + tls + peers + keys + problem
     }
 
-    /// The disk usage and storage warnings of each node. Nodes that run older versions do not report them.
+    /// The disk usage and storage warnings of each node.
     private var storage: String {
         let parts = ["database", "write_ahead", "log", "spares", "snapshots", "vectors"]
         var table = TextTable((["disk of"] + parts + ["free"]).map { ($0.uppercased(), .left) })

@@ -63,11 +63,11 @@ extension ClusterMembers {
 
     var nextFreeID: UInt64 { document["next_free_id"]?.integerValue.flatMap(UInt64.init(exactly:)) ?? 1 }
 
-    /// Whether a node has ever had this id. A node of an earlier release does not report the ids that were skipped, so
-    /// only its current members count.
+    /// Whether a node has ever had this id.
     func hasUsed(_ id: UInt64) -> Bool {
         guard member(id) == nil else { return true }
-        guard id < nextFreeID, let skipped = document["skipped_ids"]?.arrayValue else { return false }
+        guard id < nextFreeID else { return false }
+        let skipped = document["skipped_ids"]?.arrayValue ?? []
         return !skipped.contains { range in
             guard let first = range["first"]?.integerValue, let last = range["last"]?.integerValue else { return false }
             return first <= id && id <= last

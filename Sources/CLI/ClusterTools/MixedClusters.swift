@@ -21,8 +21,8 @@ public enum MixedClusters {
         let isBootstrapping = reports.contains(where: isWaitingForFirstLeader)
         var clusters = Set(reports.map(\.clusterID))
         if clusters.count == 1 {
-            // An identity is a random number that distinguishes clusters of the same name. Nodes that run older
-            // versions or are still catching up report none.
+            // An identity is a random number that distinguishes clusters of the same name. Nodes that are still
+            // catching up report none.
             clusters = Set(
                 reports.compactMap { report in
                     report.document["cluster_identity"]?.stringValue.map { "\(report.clusterID) (identity \($0))" }

@@ -17,7 +17,7 @@ public struct ReportedHealth: Sendable {
     public var source: NodeReport
 
     /// Prefers a node that knows a leader, because one that is cut off knows nothing about the others.
-    /// - Returns: Nil if no node reports health, as those of older releases do not.
+    /// - Returns: Nil if no node reports health.
     public init?(_ reports: [NodeReport]) {
         func rank(_ report: NodeReport) -> (Int, UInt64, Int) {
             (report.leaderID == nil ? 0 : 1, report.term, report.role == "leader" ? 1 : 0)

@@ -3,7 +3,7 @@ import ClusterTools
 
 /// Cluster-wide checks that compare the status reports of all nodes.
 enum MemberChecks {
-    /// The silence after which a member counts as failed, if the leader's release does not report that itself.
+    /// The silence after which a member counts as failed, while a starting leader does not report that itself.
     private static let silenceMillisecondsMax: UInt64 = 3_000
     private static let lagEntriesMax: UInt64 = 10_000
 
@@ -105,7 +105,7 @@ enum MemberChecks {
     }
 
     private static func versions(_ reports: [NodeReport], own: String) -> Finding {
-        let versions = reports.map { $0.document["version"]?.stringValue ?? "an earlier build" }
+        let versions = reports.map { $0.document["version"]?.stringValue ?? "an unknown version" }
         guard Set(versions).count == 1 else {
             let each = zip(reports, versions).map { "node \($0.nodeID) runs \($1)" }.joined(separator: ", ")
             return .warning(

@@ -2,7 +2,7 @@ import Client
 import ClusterTools
 import JSON
 
-/// Checks one endpoint using the status that it reports. Fields that older versions do not send are skipped.
+/// Checks one endpoint using the status that it reports. Absent fields are skipped.
 enum NodeChecks {
     /// The largest clock offset that is not reported. The nodes use the same tolerance when they agree on the time.
     private static let clockSecondsMax = 10
@@ -87,6 +87,11 @@ enum NodeChecks {
                     \(others.joined(separator: ", "))
                     """
             )
+        }
+        if report.unreadiness == "upgrading" {
+            return .problem(
+                .node, "the node serves nothing until its store is upgraded",
+                "start this release on every member; mneme cluster status shows what the node waits for")
         }
         if report.unreadiness == "catching_up" {
             return .warning(

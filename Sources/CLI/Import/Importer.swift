@@ -14,7 +14,7 @@ public struct Importer: Sendable {
         /// The number of memories that the cluster now has as they are in the file.
         public var memories = 0
         public var links = 0
-        /// The outcomes of the memories, or nil if the nodes do not report them.
+        /// The outcomes of the memories, or nil if there were none.
         public var counts: Counts?
         /// The outcomes of the records, or nil if there were none.
         public var records: Counts?

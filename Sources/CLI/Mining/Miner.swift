@@ -279,9 +279,6 @@ package final class Miner {
             }
             progress.note("warning: this key cannot read \(name), so conversations imported earlier are not updated")
         }
-        if CaptureLedger.isKept(in: name), namespace.ledger?.knowsRemovals != true, !options.isCapture {
-            progress.note("warning: a node runs an earlier release, so parts that were removed may be stored again")
-        }
         for project in namespace.ledger == nil ? [] : Checkout().possibleNamespaces {
             guard case let other = MinedNamespace(project + "/conversations"), other.name != name else { continue }
             do { try await load(other, from: store) } catch let refused as ClientError
@@ -297,21 +294,10 @@ package final class Miner {
 
     private func load(_ namespace: MinedNamespace, from store: StoreClient) async throws {
         if CaptureLedger.isKept(in: namespace.name) {
-            namespace.ledger = try await ledger(of: namespace.name, in: store)
+            namespace.ledger = try await CaptureLedger(of: namespace.name, in: store)
         }
         try await store.forEachRow("/api/v1/memories", "memories", [("namespace", namespace.name)], namespace.add)
         try await namespace.ledger?.addRemovals(from: store)
-    }
-
-    private func ledger(of namespace: String, in store: StoreClient) async throws -> CaptureLedger? {
-        do { return try await CaptureLedger(of: namespace, in: store) } catch {
-            // Only its text tells a missing feature level from an outage.
-            guard let refused = error as? ClientError, refused.status == 404 || refused.lastingRefusal == .featureLevel
-            else {
-                throw error
-            }
-            return nil
-        }
     }
 
     private func create(

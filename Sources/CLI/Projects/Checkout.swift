@@ -132,12 +132,9 @@ public struct Checkout: Sendable {
             let answer = try await client.document("POST", "/api/v2/read", body: ProjectRegistry.read(name).objectValue)
             return isProject || ProjectRegistry.record(in: answer) != nil
         } catch {
-            // The write that follows reports any other failure.
-            guard error.status == 404 || error.lastingRefusal == .featureLevel else { return isProject }
+            // A server of v0.6.3 has no projects. The write that follows reports any other failure.
+            return isProject && error.status != 404
         }
-        // A store without records keeps the bare name until a project writes below it, from where it sees that name.
-        let all = try? await client.document("GET", "/api/v1/namespaces")["namespaces"]?.arrayValue
-        return all?.contains { $0["namespace"]?.stringValue?.hasPrefix(name + "/@") == true } == true
     }
 
     /// The namespaces that the directory may have had under its present and earlier identities.

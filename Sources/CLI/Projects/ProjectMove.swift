@@ -142,13 +142,20 @@ public struct ProjectMove {
             if !steps.isEmpty { _ = try await client.document("POST", "/api/v2/write", body: writes.objectValue) }
             cursor = page?["cursor"]
         } while cursor?.stringValue != nil
-        let removed = try await client.document("GET", Self.removedCapturesPath(of: source))["removed_captures"]
-        guard let entries = removed?.objectValue?.members else { throw ToolError("a node runs an earlier release") }
-        for entry in entries {
+        let removed = try await client.document("GET", Self.removedCapturesPath(of: source))
+        for entry in try Self.removedCaptures(in: removed).members {
             let key = JSONValue.string(Self.ledgerKeyPrefix + entry.key)
             let write: JSONValue = ["steps": [["op": "put", "space": space(target), "key": key, "value": entry.value]]]
             _ = try await client.document("POST", "/api/v2/write", body: write.objectValue)
         }
+    }
+
+    /// Returns the entries in a response from `removedCapturesPath`. Without them, erased text could be stored again.
+    package static func removedCaptures(in response: JSONValue) throws(ToolError) -> JSONObject {
+        guard let entries = response["removed_captures"]?.objectValue else {
+            throw ToolError("the node did not list the removed parts of conversations; upgrade it")
+        }
+        return entries
     }
 
     /// Moves one memory. If its title is in use at the target, its id is appended.

@@ -10,10 +10,8 @@ import StoreAccess
 struct ProjectRegistry {
     struct Entry {
         let name: String
-        /// False if the key may not read the record, or the store has no records.
+        /// False if the key may not read the record.
         var isReadable = true
-        /// False below feature level 10.
-        var hasRecords = true
         var version: JSONValue?
         /// The namespace of each address.
         var namespaces: [String: String] = [:]
@@ -44,11 +42,11 @@ struct ProjectRegistry {
         var request = ClientRequest(
             method: body == nil ? "GET" : "POST", target: target, body: body?.encoded(),
             idempotencyKey: body.map { _ in IdempotencyKey.random() })
-        request.finalRefusals = target == "/api/v2/write" ? [.featureLevel, .fullDisk] : [.featureLevel]
+        request.givesUpOnFullDisk = target == "/api/v2/write"
         let answer: MemoryClient.Answer
         do { answer = try await store.answer(to: request) } catch let error as ClientError {
-            guard let refusal = error.lastingRefusal, request.finalRefusals.contains(refusal) else { throw error }
-            return (refusal == .fullDisk ? 507 : 503, .null)
+            guard request.givesUpOnFullDisk, error.isFullDisk else { throw error }
+            return (507, .null)
         }
         let response = answer.response
         let status = response.status
@@ -67,9 +65,10 @@ struct ProjectRegistry {
 
     func entry(_ name: String) async throws -> Entry {
         let (status, body) = try await request("/api/v2/read", Self.read(name))
+        // Without the record, two projects of one name would share their memories.
+        guard status != 404 else { throw CallFailure("the server has no records, which projects need; upgrade it") }
         let record = Self.record(in: body)
         var entry = Entry(name: name, isReadable: status == 200, version: record?["version"])
-        entry.hasRecords = ![404, 503].contains(status)
         for member in record?["value"]?["namespaces"]?.objectValue?.members ?? [] {
             entry.namespaces[member.key] = member.value.stringValue
         }
@@ -115,8 +114,7 @@ struct ProjectRegistry {
     /// Returns whether keys or a standard may depend on a namespace's name.
     func isGoverned(_ namespace: String) async throws -> Bool {
         let caller = try await request("/api/v2/whoami")
-        // The first release has no keys.
-        guard caller.status == 404 || caller.body["id"] == .null else { return true }
+        guard caller.body["id"] == .null else { return true }
         let standard = try await request("/api/v1/namespaces?namespace=" + QueryString.percentEncoded(namespace))
         return standard.body["standard_id"] != .null
     }

@@ -18,9 +18,9 @@ public struct Project: Sendable {
 public struct ProjectConflict: Error, CustomStringConvertible {
     public let description: String
 
-    init(_ checkout: Checkout, _ identity: ProjectIdentity, cause: String, isCertain: Bool = true) {
+    init(_ checkout: Checkout, _ identity: ProjectIdentity, cause: String) {
         description =
-            "Another project \(isCertain ? "uses" : "may use") \(identity.name), and \(cause). "
+            "Another project uses \(identity.name), and \(cause). "
             + "If this is a different project, the user must run "
             + "`\(checkout.command(toUse: identity.name + identity.qualifier))` "
             + "and have a key for that namespace if the store has keys. "
@@ -219,14 +219,6 @@ public struct ProjectResolver: Sendable {
             // From there it would see the memories of a project that has registered the bare name since.
             if entry.version != nil { return try await split(entry, for: checkout, identity, intent) }
             return Choice(Project(namespace: below, reason: "it has the memories of \(identity.address)"), .existing)
-        }
-        if !entry.hasRecords {
-            let cause = "the store cannot register projects until all nodes are upgraded"
-            guard try await registry.isGoverned(identity.name) else {
-                return Choice(Project(namespace: below, reason: cause), .new)
-            }
-            if intent == .write { throw ProjectConflict(checkout, identity, cause: cause, isCertain: false) }
-            return Choice(named, .readOnly)
         }
         if entry.version == nil, entry.adoptedAt != nil { return Choice(named, .existing) }
         for other in checkout.possiblePredecessors where identity == checkout.identity {

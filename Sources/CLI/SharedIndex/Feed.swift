@@ -82,9 +82,6 @@ package struct Feed: Sendable {
                 throw .unexpectedAnswer(endpoint: answer.endpoint, reason: error.description)
             }
         } catch {
-            if case .refused(let endpoint, 404, _) = error {
-                throw IndexError("\(endpoint) has no feed; upgrade the cluster to the release of mneme-index")
-            }
             throw IndexError("cannot read the cluster's feed: \(error)".replacing("\n  ", with: " "))
         }
     }

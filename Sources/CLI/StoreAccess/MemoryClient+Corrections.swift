@@ -3,8 +3,7 @@ import JSON
 
 /// Reads the chain of corrections of one memory.
 extension MemoryClient {
-    /// Returns the memories that supersede one in turn, and those that do so by a link of their own. A node before
-    /// release 0.4.0 tells only the latter.
+    /// Returns the memories that supersede one in turn, and those that do so by a link of their own.
     package func corrections(of id: String) async throws(ClientError) -> (successors: [String], linked: [String]) {
         let found: JSONValue
         do { found = try await document("GET", StoreClient.path("memories", id) + "?successors=true") } catch {
@@ -16,6 +15,6 @@ extension MemoryClient {
                 $0["relation"] == "supersedes" && $0.string("target_id") == id && $0.string("valid_until").isEmpty
             }
             .map { $0.string("source_id") }
-        return (found["successors"]?.arrayValue?.compactMap(\.stringValue) ?? linked, linked)
+        return (found.texts("successors"), linked)
     }
 }

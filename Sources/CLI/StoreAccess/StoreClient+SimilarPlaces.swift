@@ -13,8 +13,7 @@ extension StoreClient {
         let store = StoreClient(endpoints: endpoints, options: brief, node: node)
         let lists: [JSONValue]
         do { lists = try await store.onEachShard { try await $0.get(target) } } catch {
-            let cause = (error as? ClientError)?.status == 404 ? "a node runs an earlier release" : "\(error)"
-            return Console.error(block: "warning: cannot look for data under similar names: \(cause)")
+            return Console.error(block: "warning: cannot look for data under similar names: \(error)")
         }
         var shown = Set<[UInt8]>()
         for warning in lists.flatMap(Self.warnings) where shown.insert(Array(warning.utf8)).inserted {

@@ -243,7 +243,7 @@ package struct StoreClient: Sendable {
 
     package func answer(to request: ClientRequest) async throws -> MemoryClient.Answer {
         do { return try await client.send(request) } catch {
-            guard let node, !Task.isCancelled, error.lastingRefusal == nil else { throw error }
+            guard let node, !Task.isCancelled, !error.isFullDisk else { throw error }
             try await node.ensureRunning(until: .now + Self.startTimeout)
             return try await client.send(request)
         }

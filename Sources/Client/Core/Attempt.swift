@@ -27,7 +27,7 @@ enum Attempt: Sendable {
             let message = ErrorText.message(of: response)
             self = .failed(
                 failure("503 \(message)"), mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response),
-                isPersistent: LastingRefusal(message).map(request.finalRefusals.contains) == true, isUnavailable: true)
+                isPersistent: request.givesUpOnFullDisk && ErrorText.saysFullDisk(message), isUnavailable: true)
         } else {
             self = .answered(response)
         }

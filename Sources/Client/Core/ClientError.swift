@@ -15,21 +15,6 @@ public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(endpoint): \(reason.escapedLine)" }
 }
 
-/// A cause of 503 that waiting does not end. Only the text tells it from an outage.
-package enum LastingRefusal: Sendable {
-    case featureLevel, fullDisk
-
-    init?(_ message: String) {
-        if message.contains("needs feature level") {
-            self = .featureLevel
-        } else if message.contains("nearly full") {
-            self = .fullDisk
-        } else {
-            return nil
-        }
-    }
-}
-
 /// The reason why a `MemoryClient` call failed.
 ///
 /// An error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
@@ -65,11 +50,12 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The HTTP status, if a node refused the request.
     package var status: Int? { if case .refused(_, let status, _) = self { status } else { nil } }
 
-    package var lastingRefusal: LastingRefusal? {
+    /// Whether a node refused a write for lack of disk space, which waiting does not end.
+    package var isFullDisk: Bool {
         switch self {
-        case .refused(_, _, let message): LastingRefusal(message)
-        case .allEndpointsFailed(let failures, _): failures.lazy.compactMap { LastingRefusal($0.reason) }.first
-        default: nil
+        case .refused(_, _, let message): ErrorText.saysFullDisk(message)
+        case .allEndpointsFailed(let failures, _): failures.contains { ErrorText.saysFullDisk($0.reason) }
+        default: false
         }
     }
 

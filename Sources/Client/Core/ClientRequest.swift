@@ -23,8 +23,8 @@ public struct ClientRequest: Hashable, Sendable {
     /// The extra time of each attempt, for a request that scans the store. A retry would only begin that scan again. No
     /// attempt starts after the call's timeout.
     var scanMilliseconds: Int64 = 0
-    /// A node that gives one of these refusals is not asked again.
-    package var finalRefusals: Set<LastingRefusal> = []
+    /// Whether a node that refuses for lack of disk space is not asked again.
+    package var givesUpOnFullDisk = false
 
     public init(
         method: String, target: String, headers: [Header] = [], body: [UInt8]? = nil, idempotencyKey: String? = nil

@@ -33,6 +33,9 @@ package enum ErrorText {
         }
     }
 
+    /// Whether the message of a 503 names a full disk. Only the text tells that from an outage.
+    static func saysFullDisk(_ message: String) -> Bool { message.contains("nearly full") }
+
     /// Whether the node proposed the write to the log but does not know whether it was committed.
     static func saysOutcomeUnknown(_ response: HTTPResponse) -> Bool {
         do throws(JSONError) {

@@ -21,8 +21,6 @@ public struct HeldLease: Hashable, Sendable {
         let outer = blocks.dropFirst().filter { block in block.state.withLock { $0 != .succeeded } }
         return (Array(blocks.prefix(1)) + outer).map(\.condition)
     }
-    /// Replaces all leases in a request to a node that takes only one.
-    @TaskLocal static var single: String?
 
     public let name: String
     /// The fencing token, which is greater than every token granted before it.

@@ -13,9 +13,6 @@ extension MemoryClient {
         let result = try await send(
             ClientRequest(
                 method: "POST", target: "/api/v2/" + route, body: body, idempotencyKey: IdempotencyKey.random()))
-        if result.response.status == 404 {
-            throw unexpectedResponse(result, "the node is too old for records; upgrade it")
-        }
         if !(200..<300).contains(result.response.status) { _ = try object(result) }
         return result
     }

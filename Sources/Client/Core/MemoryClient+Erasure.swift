@@ -46,7 +46,7 @@ extension MemoryClient {
             ClientRequest(
                 method: "POST", target: "/api/v2/memories/\(QueryString.percentEncoded(id))/erase",
                 body: body.encoded(), idempotencyKey: IdempotencyKey.random()))
-        // A release without this route also responds with 404, but with an empty body.
+        // An empty 404 means an unknown route, which must not look as if nothing were left to erase.
         if result.response.status == 404, !result.response.bodyBytes.isEmpty { return nil }
         return try erasureReport(.object(try object(result)), in: result)
     }
@@ -54,11 +54,7 @@ extension MemoryClient {
     /// Returns the `ids` that can be erased in a namespace and below it, and those that have `moved` out of it.
     package func erasable(in namespace: String) async throws(ClientError) -> JSONValue {
         let target = "/api/v2/erasable?namespace=" + QueryString.percentEncoded(namespace)
-        let result = try await sendScanning(ClientRequest(method: "GET", target: target))
-        guard result.response.status != 404 else {
-            throw .invalidRequest("the node is too old to erase a namespace; upgrade all nodes")
-        }
-        return .object(try object(result))
+        return .object(try object(try await sendScanning(ClientRequest(method: "GET", target: target))))
     }
 
     private func sendScanning(_ request: ClientRequest) async throws(ClientError) -> Answer {

@@ -53,7 +53,7 @@ extension MemoryClient {
         query.add("before", before)
         query.add("limit", limit)
         let answer = try await send(ClientRequest(method: "GET", target: Self.path(id, "history") + query.text))
-        // A node of an earlier release answers an unknown route with an empty 404, which must not look like no history.
+        // An empty 404 means an unknown route, which must not look like no history.
         if answer.response.status == 404, !answer.response.bodyBytes.isEmpty { return nil }
         let document = try object(answer)
         guard let versions = document["versions"]?.arrayValue else {

@@ -134,33 +134,8 @@ extension MemoryClient {
 
     /// The value of `If-Lease` for the current task.
     var leaseCondition: String? {
-        if let single = HeldLease.single { return single }
         let leases = HeldLease.current + (options.ifLease.map { [$0] } ?? [])
         return leases.isEmpty ? nil : leases.joined(separator: ", ")
-    }
-
-    /// A node before release 0.3.0 takes one lease, so the outer ones are read just before the write. A lease that has
-    /// ended is sent instead of the innermost, so that a retry still gets its first outcome.
-    /// - Returns: nil unless several leases guard the request.
-    func singleLease(
-        for request: ClientRequest, start: Int, until deadline: ContinuousClock.Instant
-    ) async throws(ClientError) -> String? {
-        var listed = request
-        listed.addLeaseCondition(leaseCondition)
-        guard listed != request, let leases = listed.headers.last?.value.split(separator: ", "), leases.count > 1
-        else { return nil }
-        var sent = leases[0]
-        for condition in leases.dropFirst() {
-            let parts = condition.split(separator: "/")
-            // Characters outside ASCII are encoded already.
-            let name = QueryString.percentEncoded(parts.dropLast().joined(separator: "/")).replacing("%25", with: "%")
-            let read = ClientRequest(method: "GET", target: "\(ClientRequest.leasesPath)/\(name)")
-            let (index, response) = try await race(read, start: start, until: deadline)
-            let answer = Answer(endpoint: endpoints[index], response: response)
-            let token = response.status == 404 ? nil : try object(answer)["token"]?.text
-            if token != parts.last.map(String.init) { sent = condition }
-        }
-        return String(sent)
     }
 
     private static func leaseRequest(

@@ -29,7 +29,7 @@ public struct MemoryFilter: Hashable, Sendable {
     /// In a fleet, whether to leave out the shards that do not answer instead of failing. With nil, only a recall in a
     /// namespace does so, for the shards of its ancestors. `MemoryPage.missingShards` names them.
     public var acceptsPartial: Bool?
-    /// Whether a list or search adds `superseded_by` to its page. A node before 0.7.0 warns that it has ignored this.
+    /// Whether a list or search adds `superseded_by` to its page.
     package var wantsSuccessors = false
     public init(
         namespace: String? = nil, tier: String? = nil, limit: Int? = nil, offset: Int? = nil, since: String? = nil,
@@ -212,11 +212,9 @@ extension MemoryClient {
         query.add("budget_tokens", budgetTokens)
         manner.add(to: &query)
         let result = try await send(read("/api/v1/recall" + query.text, consistency), first: first)
-        // Every release has `subtree` in a recall, and none confirms it.
+        // A recall does not confirm `subtree`.
         filter.reachesSubtree = false
-        let found = try page(from: result, member: "memories", filter)
-        guard manner.minScore != nil, found.memories.contains(where: { $0.relevance == nil }) else { return found }
-        throw unexpectedResponse(result, "the node is too old for min_score; upgrade it")
+        return try page(from: result, member: "memories", filter)
     }
 
     /// Deletes a memory, or queues the deletion if a policy requires approval.
@@ -281,10 +279,10 @@ extension MemoryClient {
     ) throws(ClientError) -> MemoryPage {
         let found = try page(from: result, member: member)
         if filter.metadata != nil, found.document["filtered"] == nil {
-            throw unexpectedResponse(result, "the node is too old to filter by metadata; upgrade it")
+            throw unexpectedResponse(result, "the node did not confirm the filter; upgrade it")
         }
         guard filter.reachesSubtree, found.document["subtree"] == nil else { return found }
-        throw unexpectedResponse(result, "the node is too old to list or search a subtree; upgrade it")
+        throw unexpectedResponse(result, "the node did not confirm the subtree; upgrade it")
     }
 
     /// Returns the JSON object of a successful response, and throws for any other response.

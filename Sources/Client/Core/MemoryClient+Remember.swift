@@ -31,15 +31,9 @@ extension MemoryClient {
         content: String, namespace: String = "global", source: String = "api", idempotencyKey: String? = nil
     ) async throws(ClientError) -> RememberResult {
         // A caller's key may have been used with an earlier request, whose body a retry must repeat.
-        if idempotencyKey == nil {
-            do {
-                return try await remember(content, in: namespace, source: source, findsRelated: false).result
-            } catch {
-                // Nodes before 0.6.0 refuse the option, and write nothing.
-                guard case .refused(_, 400, let message) = error, message.contains("'related'") else { throw error }
-            }
-        }
-        return try await remember(content, in: namespace, source: source, idempotencyKey: idempotencyKey).result
+        try await remember(
+            content, in: namespace, source: source, findsRelated: idempotencyKey != nil, idempotencyKey: idempotencyKey
+        ).result
     }
 
     /// Like `remember`, and also returns the memories that the text may replace.

@@ -74,18 +74,6 @@ public actor MemoryClient {
         if response.status == 401, try options.currentKey() != key {
             (index, response) = try await race(request, start: index, until: deadline)
         }
-        if response.status == 400, ErrorText.message(of: response).contains("invalid lease name"),
-            let lease = try await singleLease(for: request, start: index, until: deadline)
-        {
-            let start = index
-            (index, response) = try await HeldLease.$single.withValue(lease) {
-                () async -> Result<AttemptRace.Winner, ClientError> in
-                do throws(ClientError) { return .success(try await race(request, start: start, until: deadline)) } catch
-                {
-                    return .failure(error)
-                }
-            }.get()
-        }
         if first == nil { preferred = index }
         return Answer(endpoint: endpoints[index], response: response)
     }

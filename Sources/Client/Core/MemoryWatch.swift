@@ -178,8 +178,7 @@ public actor MemoryWatch: AsyncSequence, AsyncIteratorProtocol {
                     guard status == 404 || status >= 500 || (status == 429 && isResuming) else {
                         throw .refused(endpoint: endpoint, status: status, message: message)
                     }
-                    let reason = status == 404 ? "this node's release cannot serve a watch; upgrade it" : message
-                    failures.append(EndpointFailure(endpoint: endpoint, reason: reason, isConnectFailure: false))
+                    failures.append(EndpointFailure(endpoint: endpoint, reason: message, isConnectFailure: false))
                 }
             }
             if isHopeless || deadline <= .now { throw .allEndpointsFailed(failures, mayHaveTakenEffect: nil) }

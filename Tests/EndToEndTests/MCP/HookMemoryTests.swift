@@ -278,7 +278,7 @@ struct HookMemoryTests {
             """)
     }
 
-    @Test func `a hook captures through a node of an earlier release, and sends nothing twice`() async throws {
+    @Test func `nothing is captured through a node that does not list the removed parts`() async throws {
         let path = NSTemporaryDirectory() + UUID().uuidString
         let node = try StubNode(
             path: path, status: ["memories": [], "imported": 1, "errors": []], backup: [], declaredBytes: 0)
@@ -289,7 +289,7 @@ struct HookMemoryTests {
         try await shell(
             """
             git config mneme.project shop; say user Hello; say assistant Noted; MNEME_ENDPOINTS=\(node.endpoint)
-            mneme mcp capture s.jsonl | grep '2 kept'; fails '0 kept' mneme mcp capture s.jsonl
+            fails 'did not list the removed parts' mneme mcp capture s.jsonl
             """)
     }
 

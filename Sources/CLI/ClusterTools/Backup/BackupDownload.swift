@@ -184,10 +184,6 @@ public final class BackupDownload: Sendable {
                 \(ClientOptions.keyVariable) or with --api-key
                 """
             )
-        case 404:
-            return NodeFailure(
-                reason:
-                    "this node's version does not support backups; upgrade it, or stop it and copy its data directory")
         default:
             return NodeFailure(reason: "\(status) \(message)", isTransient: status == 503 || status == 429)
         }

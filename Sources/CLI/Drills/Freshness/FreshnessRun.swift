@@ -84,9 +84,7 @@ public struct FreshnessRun: Sendable {
             client: MemoryClient(endpoints: endpoints, options: client), consistency: options.consistency)
     }
 
-    /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster cannot run that command
-    /// until it has raised its feature level (the version of the commands in use), and only from then on do writes
-    /// include vectors.
+    /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster refuses writes at first.
     /// - Returns: Whether all nodes have an embedding model.
     private func waitUntilReady() async throws(ToolError) -> Bool {
         let connection = makeConnection()

@@ -111,8 +111,8 @@ enum LifecycleCommands {
         return call.flag("dry-run") ? trial : ["deleted": .count(try await archive(conditions, in: store))]
     }
 
-    /// v0.6.3 and the first release ignore `dry_run` and would remove the memories, so it is first tried on none.
-    /// They ignore the namespace of a purge too.
+    /// v0.6.3 ignores `dry_run` and would remove the memories, so it is first tried on none.
+    /// It ignores the namespace of a purge too.
     private static func hasDryRuns(_ store: StoreClient) async throws -> Bool {
         try await store.send("POST", "/api/v1/archive", ["dry_run": true, "ids": []])["dry_run"] == true
     }

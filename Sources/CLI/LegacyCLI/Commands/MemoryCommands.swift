@@ -86,10 +86,6 @@ enum MemoryCommands {
         if reportIfQueued(result, "update", before, call) { return }
         let memory = end == "" ? (result["memory"] ?? [:]).removing("version") : result.removing("warning")
         if end == "" { MemoryOutput.warn(result["warning"]?.stringValue) }
-        guard end != "" || memory["expires_at"] == nil else {
-            throw ToolError(
-                "the node is too old to remove an expiry; the other changes were made. Upgrade it, or promote \(id)")
-        }
         call.print(
             call.wantsJSON ? memory.text(inOrder: FieldOrderJSON.order) : "updated: \(id) [\(memory.shownTitle)]")
         if !call.host.isCalledAsAIMemory, before.hasDerivedTitle, before["title"] == memory["title"],

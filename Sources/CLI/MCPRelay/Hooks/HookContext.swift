@@ -47,15 +47,11 @@ public struct HookContext: Sendable {
     }
 
     private func text(of tool: String, _ arguments: JSONValue) async throws -> String {
-        var text = ""
-        // Nodes of earlier releases refuse the argument `hook`, and name it in their error.
-        for sent in [arguments.adding("hook", true), arguments] {
-            let result = try await link.call("tools/call", ["arguments": sent, "name": .string(tool)], as: agentID)
-            text = result.toolText ?? result.text
-            if result["isError"] != true { return text }
-            if !text.contains("hook") { break }
-        }
-        throw CallFailure(text)
+        let call: JSONValue = ["arguments": arguments.adding("hook", true), "name": .string(tool)]
+        let result = try await link.call("tools/call", call, as: agentID)
+        let text = result.toolText ?? result.text
+        guard result["isError"] != true else { throw CallFailure(text) }
+        return text
     }
 
     private func addition(_ result: String, _ selection: String) -> Addition {

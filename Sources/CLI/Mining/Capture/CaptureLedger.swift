@@ -20,8 +20,6 @@ struct CaptureLedger {
     /// The memories that have an entry, but were not found in the namespace.
     private var missing = Set<String>()
     private var steps: [(id: String, step: JSONValue)] = []
-    /// False if the node is too old to tell the removals of memories that have no entry.
-    private(set) var knowsRemovals = true
 
     /// Whether a namespace is one into which the hooks capture.
     static func isKept(in namespace: String) -> Bool { namespace.hasSuffix(suffix) }
@@ -69,12 +67,8 @@ struct CaptureLedger {
     /// Adds the removals that only the store's history knows. Call it after listing the memories, to miss none.
     mutating func addRemovals(from store: StoreClient) async throws {
         for project in projects {
-            let removed = try await store.get(ProjectMove.removedCapturesPath(of: project))["removed_captures"]
-            guard let members = removed?.objectValue?.members else {
-                knowsRemovals = false
-                return
-            }
-            for member in members {
+            let removed = try await store.get(ProjectMove.removedCapturesPath(of: project))
+            for member in try ProjectMove.removedCaptures(in: removed).members {
                 guard let entry = LedgerEntry(member.value) else { continue }
                 save(entry, of: member.key)
                 missing.insert(member.key)

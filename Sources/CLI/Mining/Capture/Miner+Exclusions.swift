@@ -30,7 +30,7 @@ extension Miner {
     func withheldKeys(of conversation: Conversation, in namespace: MinedNamespace) async throws -> [String] {
         guard let log = deliveries else { return [] }
         let settled = conversation.removedKeys.union(namespace.ledger?.heldKeys ?? [])
-        let sent = log.sentPieces(mayRetry: namespace.ledger?.knowsRemovals == true)
+        let sent = log.sentPieces(mayRetry: namespace.ledger != nil)
             .filter { settled.isDisjoint(with: $0.keys) }
         guard !sent.isEmpty || log.unknownUntil != nil else { return [] }
         // Parts from a peer or an earlier release are not in the ledger.

@@ -65,9 +65,6 @@ struct NamespaceErasure {
         for (place, command) in commands where shown.insert(Array(command.utf8)).inserted {
             MemoryOutput.warn("not erased: \(place), under a similar name. If that is the same person, run: \(command)")
         }
-        if lists.contains(where: { $0["similar_namespaces"] == nil }) {
-            MemoryOutput.warn("a node runs an earlier release, which does not look for data under similar names")
-        }
     }
 
     /// Each erasure but the last announces another, so that the shard's nodes rewrite their files once.

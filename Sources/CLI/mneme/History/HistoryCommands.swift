@@ -65,12 +65,9 @@ struct RevertSubcommand: AsyncParsableCommand {
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         let page = try await cluster.keptHistory(id: id, before: nil, limit: 2)
         let isLive = page.state == "live"
-        // A node of an earlier release does not name the previous version.
-        let listed = page.versions.dropFirst(isLive ? 1 : 0).first?.version
-        let previous = page.document["previous_version"].map(\.integerValue) ?? listed
-        guard let target = to ?? previous else {
+        guard let target = to ?? page.document["previous_version"]?.integerValue else {
             throw ToolError(
-                listed == nil
+                page.versions.dropFirst(isLive ? 1 : 0).isEmpty
                     ? "no earlier version of \(page.id) is kept"
                     : "the previous version of \(page.id) is not kept, or not visible to you; "
                         + "choose another from 'mneme history' with --to")
@@ -139,8 +136,6 @@ struct RetentionSubcommand: AsyncParsableCommand {
         func span(_ name: String) -> String { TimeSpan.text(seconds: limits[name]?.integerValue ?? 0) }
         print("earlier texts: \(span("history_secs")), and \(limits.cell("namespace_bytes")) bytes per namespace")
         print("audit log: \(span("audit_secs")), and \(limits.cell("namespace_changes")) changes per namespace")
-        // Older releases do not report these.
-        guard limits["outcomes"] != nil else { return }
         print("idempotency keys: \(limits.cell("outcomes")) outcomes, and \(limits.cell("outcome_bytes")) bytes")
         print("change stream: \(limits.cell("stream_changes")) changes")
         guard let total = limits["history_bytes"]?.integerValue else { return }

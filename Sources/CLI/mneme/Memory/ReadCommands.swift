@@ -210,7 +210,7 @@ struct PartialArgument: ParsableArguments {
 }
 
 extension ReadArguments {
-    /// An older node needs further reads for that, and those need a leader, which a weaker consistency does not.
+    /// If a shard does not respond, that takes further reads. They need a leader, which a weaker consistency does not.
     var marksCorrections: Bool { consistency == .linearizable }
 }
 
@@ -236,10 +236,7 @@ extension MemoryPage {
     }
 
     fileprivate func printHint() {
-        // An older node warns of a parameter that the user has not given.
-        let ignored = /\s?ignored 'successors'; valid fields of the query: \w+(?:, \w+)*/
-        let warning = document["warning"]?.stringValue?.replacing(ignored, with: "")
-        if warning?.isEmpty == false { MemoryOutput.warn(warning) }
+        MemoryOutput.warn(document["warning"]?.stringValue)
         if missingShards.isEmpty, let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }
 }

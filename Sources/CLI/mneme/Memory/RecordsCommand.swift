@@ -165,7 +165,7 @@ struct RecordsCommand: ParsableCommand {
                 } catch {
                     Console.error(
                         "note: the records are erased, but the audit log of the former owner \(former) still has their "
-                            + "labels; run this command again when that shard responds and has feature level 15")
+                            + "labels; run this command again when that shard responds")
                     throw error
                 }
             }

@@ -87,7 +87,7 @@ struct BackupCommand: ParsableCommand {
         private func upload(_ file: String, of manifest: BackupManifest, with program: String) async throws {
             do {
                 guard let identity = manifest.clusterIdentity else {
-                    throw ToolError("the cluster did not tell its identity; upgrade its nodes")
+                    throw ToolError("the cluster has no identity yet; try again")
                 }
                 let job = try ForegroundJob(
                     executable: program, arguments: [file, identity], environment: client.store.environment)
