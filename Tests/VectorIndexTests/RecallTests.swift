@@ -46,22 +46,17 @@ import Testing
         let passing = Set(Self.vectors.indices.filter { _ in Double(random.below(100_000)) < share * 100_000 })
         let bitmap = index.bitmap(keys: passing.map { Int64($0) })
         #expect(bitmap.count == passing.count)
-        var found: [[VectorMatch]] = []
-        for query in Self.queries {
-            let matches = try index.search(query, count: 10, allowed: bitmap)
-            #expect(matches.allSatisfy { passing.contains(Int($0.key)) })
-            found.append(matches)
-            // Force the graph walk, which the cost model chooses only for much larger indexes.
-            if share >= 0.1 {
-                let walked = try index.walkOnly(query, count: 10, breadth: 100, allowed: bitmap)
-                #expect(walked.allSatisfy { passing.contains(Int($0.key)) })
-                found[found.count - 1] = walked
-            }
-        }
         let truth = Self.queries.map {
             TestVectors.nearest($0, in: Self.vectors, count: 10) { passing.contains($0) }
         }
-        #expect(TestVectors.recall(found, truth) >= 0.98)
+        let searched = try Self.queries.map { try index.search($0, count: 10, allowed: bitmap) }
+        #expect(searched.joined().allSatisfy { passing.contains(Int($0.key)) })
+        #expect(TestVectors.recall(searched, truth) >= 0.98)
+        guard share >= 0.1 else { return }
+        // Force the graph walk, which the cost model chooses only for much larger indexes.
+        let walked = try Self.queries.map { try index.walkOnly($0, count: 10, breadth: 100, allowed: bitmap) }
+        #expect(walked.joined().allSatisfy { passing.contains(Int($0.key)) })
+        #expect(TestVectors.recall(walked, truth) >= 0.98)
     }
 
     @Test func `a filter that allows only distant vectors still returns the nearest of them`() throws {
