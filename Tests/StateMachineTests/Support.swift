@@ -28,6 +28,14 @@ final class TestStore {
         self.store = try MemoryStore.open(directory: self.directory.path, options: options)
     }
 
+    /// Creates a store at the highest feature level, which its entry 1 sets.
+    static func readable(options: StoreOptions = StoreOptions()) throws -> TestStore {
+        let test = try TestStore(options: options)
+        test.log = [LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])]
+        _ = try test.store.apply(test.log)
+        return test
+    }
+
     func reopen() throws {
         store.close()
         store = try MemoryStore.open(directory: directory.path, options: options)
@@ -58,7 +66,12 @@ final class TestStore {
 
     func read<R>(_ body: (StoreReader) throws(StoreError) -> R) throws -> R { try store.read(body) }
 
-    func memory(_ id: String) throws -> Memory? { try read { reader throws(StoreError) in try reader.memory(id: id) } }
+    /// Looks at the rows that apply wrote at any level. `body` must need neither a cache nor a table of a later level.
+    func inspect<R>(_ body: (StoreReader) throws(StoreError) -> R) throws -> R { try store.readAtAnyLevel(body) }
+
+    func memory(_ id: String) throws -> Memory? {
+        try inspect { reader throws(StoreError) in try reader.memory(id: id) }
+    }
 
     func dump() throws -> [String] { try replicatedRows(store.applied(), directory: directory.path) }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Raft
 
-/// Data written by release 0.1.0 (feature level 2) must open, respond to queries and replay as it did in that release.
+/// Data written by release 0.1.0 (feature level 2) must open and replay as in that release, and keep its responses.
 /// `Fixtures/keep-release` generated the data.
 @Suite final class FirstReleaseTests {
     private let path: String
@@ -71,19 +71,25 @@ import Testing
         #expect(try store.problems().isEmpty)
     }
 
-    private func expectSavedTables(of store: MemoryStore) throws {
-        let digests = try store.read { reader throws(StoreError) in try reader.tableDigests() }.map { hex($0.digest) }
-        #expect(try saved("digests", "tables", each: "digest") == digests)
-    }
-
-    @Test func `the store gives the saved responses before and after a feature level raise`() throws {
-        let store = try MemoryStore.open(directory: path + "/node/store", options: StoreOptions())
-        defer { store.close() }
-        try expectSavedTables(of: store)
-        try expectSavedResponses(of: store)
+    private func raiseLevel(of store: MemoryStore) throws {
         let applied = store.applied()
         let raise = LogCommand.Kind.configuration(featureLevel: FeatureLevel.max)
         _ = try store.apply([LogCommand(index: applied.index + 1, term: applied.term, kind: raise, command: [1])])
+    }
+
+    private func expectSavedTables(of store: MemoryStore) throws {
+        let digests = try store.readAtAnyLevel { reader throws(StoreError) in try reader.tableDigests() }.map {
+            hex($0.digest)
+        }
+        #expect(try saved("digests", "tables", each: "digest") == digests)
+    }
+
+    @Test func `the store gives the saved responses after a feature level raise`() throws {
+        let store = try MemoryStore.open(directory: path + "/node/store", options: StoreOptions())
+        defer { store.close() }
+        try expectSavedTables(of: store)
+        #expect(try store.problems().isEmpty)
+        try raiseLevel(of: store)
         try expectSavedResponses(of: store)
     }
 
@@ -94,6 +100,7 @@ import Testing
         let digests = try saved("digests", "recent").compactMap { $0.arrayValue?.last?.stringValue }
         #expect(store.recentDigests().map { hex($0.digest) } == digests)
         try expectSavedTables(of: store)
+        try raiseLevel(of: store)
         try expectSavedResponses(of: store)
     }
 

@@ -16,7 +16,7 @@ import Testing
             var run = try PromiseRun(seed: seed, level: 2)
             for promise in try run.perform().keys { seeds[promise, default: 0] += 1 }
         }
-        // That level has no records, and its searches are correct.
+        // That level has no records, and cannot be searched.
         for promise in Promise.allCases where promise != .records && promise != .search {
             #expect(seeds[promise, default: 0] > 0, "\(promise.rawValue) was not found broken in ten seeds: \(seeds)")
         }

@@ -73,7 +73,9 @@ struct StoreScript {
         while applied < last {
             try apply(on: machine, through: min(last, applied + batch))
             batch = batch % 4 + 1
-            if applied % 3 == 0 { _ = try machine.store.read { reader throws(StoreError) in try reader.count() } }
+            if applied % 3 == 0 {
+                _ = try machine.store.readAtAnyLevel { reader throws(StoreError) in try reader.count() }
+            }
             if applied % 5 == 0 { try checkpoint(machine) }
             if applied % 7 == 0 {
                 let copy = try machine.prepareSnapshot()

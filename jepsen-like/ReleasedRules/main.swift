@@ -14,6 +14,15 @@ import MnemeStore
 import Store
 #endif
 
+/// Supplies `readAtAnyLevel` to the releases whose `read` works at every level. A store's own method takes precedence.
+protocol ReleasedStore {}
+extension MemoryStore: ReleasedStore {}
+extension ReleasedStore where Self: MemoryStore {
+    func readAtAnyLevel<Value>(_ body: (StoreReader) throws(StoreError) -> Value) throws(StoreError) -> Value {
+        try read(body)
+    }
+}
+
 struct Request: Decodable {
     var entries: [String]
     var overrides: [String: Bool]

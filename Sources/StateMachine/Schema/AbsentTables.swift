@@ -1,5 +1,5 @@
 /// Makes the tables of feature level 2 (`Table.ofBaseline`) read as empty until they exist, so that queries need not
-/// check for them. A new node serves reads, and may apply memory writes, before its log creates those tables.
+/// check for them. A log may have memory writes before the entry that creates those tables.
 extension Database {
     package func hasStandIn(for table: Table) -> Bool {
         !has(.baseline) && Table.ofBaseline.contains { $0.number == table.number }

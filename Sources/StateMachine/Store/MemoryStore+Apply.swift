@@ -22,6 +22,9 @@ extension MemoryStore {
         _ batch: [LogCommand], mayEndEarly: Bool = false, mayStayOpen: Bool = false
     ) throws(StoreError) -> [[UInt8]] {
         if batch.isEmpty { return [] }
+        let wasReadable = isReadable()
+        // The batch is applied even if this fails. A recall then counts the words, and reports the error.
+        defer { if !wasReadable, isReadable() { try? countCommonWords() } }
         return try writerLock.withLock { () throws(StoreError) in
             try withWriter("apply") { (writer) throws(StoreError) in
                 let light = mayStayOpen ? lightCommands(of: batch) : []
@@ -51,6 +54,7 @@ extension MemoryStore {
                 }
                 titleLookups.apply(
                     titleChanges, isCommitted: uncommitted.isEmpty, allocatedRowCount: context.meta.nextRow - 1)
+                if !wasReadable, writer.isReadable { pool.replace(writer.generation, try reloadedIndex(writer)) }
                 rewrite?.record(batch.prefix(outcomes.count), bytesMax: options.rewriteBacklogBytesMax)
                 publish(writer)
                 return outcomes
@@ -190,7 +194,8 @@ extension MemoryStore {
         publishedFleet.advance(to: writer.context.savedFleet)
         try writer.commit(flushesText: flushesText)
         let applied = writer.context.meta.applied.index
-        index.apply(writer.context.takeChanges(), appliedIndex: applied)
+        let changes = writer.context.takeChanges()
+        if isReadable() { index.apply(changes, appliedIndex: applied) }
         recordCommit(through: applied)
     }
 

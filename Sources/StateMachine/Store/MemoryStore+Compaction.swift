@@ -48,7 +48,7 @@ extension MemoryStore {
             try withWriter("compact the store") { (writer) throws(StoreError) in
                 try retryCheckpoint(writer)
                 let isCompact = writer.compaction.compactIndex == applied().index && !writer.isNearLowMark
-                guard !isCompact, mayCompact(writer) else { return .nothing }
+                guard !isCompact, mayCompact else { return .nothing }
                 try commitAcknowledged(writer)
                 try flushTextTail(writer)
                 if try mergeTextIndex(writer, pages: Self.mergePages) { return .merged }
@@ -81,7 +81,7 @@ extension MemoryStore {
     func mergeAfterMassRemoval(_ writer: Writer) throws(StoreError) {
         if isShortOfSpace(writer) {
             for _ in 0..<Self.urgentMergeStepsMax {
-                guard mayCompact(writer), try mergeTextIndex(writer, pages: Self.busyMergePages) else { break }
+                guard mayCompact, try mergeTextIndex(writer, pages: Self.busyMergePages) else { break }
             }
         }
         guard detectMassRemoval(writer) else { return }
@@ -92,7 +92,7 @@ extension MemoryStore {
     private func detectMassRemoval(_ writer: Writer) -> Bool {
         let rows = memoryCount
         writer.compaction.rowsMax = max(writer.compaction.rowsMax, rows)
-        guard writer.compaction.rowsMax - rows >= max(Int(options.mergeRowsMin), rows), mayCompact(writer) else {
+        guard writer.compaction.rowsMax - rows >= max(Int(options.mergeRowsMin), rows), mayCompact else {
             return false
         }
         writer.compaction.rowsDuringRemoval = rows
@@ -102,10 +102,8 @@ extension MemoryStore {
     private var memoryCount: Int { index.state.withLock { $0.directory.count } }
 
     /// Each step of a row migration deletes a number of pages of the old full-text index, so that index must stay
-    /// identical on all nodes.
-    private func mayCompact(_ writer: Writer) -> Bool {
-        writer.context.meta.hasWordIndex && !writer.context.isMigrating && hasAmpleDiskSpace
-    }
+    /// identical on all nodes. `memoryCount` also needs a readable store.
+    private var mayCompact: Bool { isReadable() && hasAmpleDiskSpace }
 
     /// Writes the tail of the full-text index, so that searches need not keep it in memory.
     private func flushTextTail(_ writer: Writer) throws(StoreError) {

@@ -1,6 +1,9 @@
 import CSQLite
 
 /// Runs reads. Each read sees one committed state, which includes every entry acknowledged before the call.
+///
+/// **Reads assume `FeatureLevel.min`, and throw until the store `isReadable`.** No cache is loaded before then, so none
+/// holds rows that a migration changes.
 extension MemoryStore {
     /// Runs `body` on one consistent state. It blocks while all connections are in use or while an open transaction is
     /// being committed, so call it on a thread that may block.
@@ -75,10 +78,39 @@ extension MemoryStore {
         return try read(with: loan, until: nil, body)
     }
 
-    private func borrow() throws(StoreError) -> ReaderPool.Loan { try pool.borrow(after: writerLock.committedIndex) }
+    /// Like `read`, but also on a store that is not readable, such as a backup that is being restored. `body` may then
+    /// use only `tableDigests`, `rowDigests`, `count`, `namespaceCounts`, `peers`, `subscriptions` and `usesLeases`.
+    public func readAtAnyLevel<Result>(
+        _ body: (StoreReader) throws(StoreError) -> Result
+    ) throws(StoreError) -> Result {
+        if let acknowledged = writerLock.announceRead() { try commitForRead(through: acknowledged) }
+        return try read(with: try pool.borrow(after: writerLock.committedIndex), until: nil, body)
+    }
+
+    /// Pins the current state for the reads that `readAtAnyLevel` allows.
+    /// - Returns: nil if that requires a commit or waiting for a connection, or if no further read can be pinned.
+    public func pinAtAnyLevelIfIdle() throws(StoreError) -> PinnedRead? {
+        guard writerLock.announceRead() == nil, let loan = try pool.borrowIdle(after: writerLock.committedIndex) else {
+            return nil
+        }
+        return try read(with: loan, until: nil) { (reader) throws(StoreError) in try reader.pin() }
+    }
+
+    private func requireReadable() throws(StoreError) {
+        guard isReadable() else {
+            throw StoreError(
+                doing: "read", message: "the store has not finished its upgrade to feature level \(FeatureLevel.min)")
+        }
+    }
+
+    private func borrow() throws(StoreError) -> ReaderPool.Loan {
+        try requireReadable()
+        return try pool.borrow(after: writerLock.committedIndex)
+    }
 
     private func borrowIdle() throws(StoreError) -> ReaderPool.Loan? {
-        try pool.borrowIdle(after: writerLock.committedIndex)
+        try requireReadable()
+        return try pool.borrowIdle(after: writerLock.committedIndex)
     }
 
     private func read<Result>(
@@ -111,9 +143,4 @@ extension MemoryStore {
             throw error
         }
     }
-}
-
-extension Meta {
-    /// Whether the store has the tables and the full-text index that reads assume.
-    var isReadable: Bool { featureLevel >= FeatureLevel.min && hasWordIndex }
 }

@@ -26,11 +26,12 @@ extension MemoryStore {
         { index in if let path { job?.storeVectors(of: index, beside: path) } }
     }
 
-    /// Loads the recall index at startup. It also removes the index files of other models and files left half-written
-    /// by a crash.
+    /// Loads the recall index, if the store is readable. It also removes the index files of other models and files left
+    /// half-written by a crash.
     static func recallContents(
         _ writer: Writer, models: [VectorModel], job: VectorIndexingJob?
     ) throws(StoreError) -> RecallContents {
+        guard writer.isReadable else { return try RecallContents(awaiting: models) }
         let generation = writer.generation
         let files = writer.generation.directory.files
         var sources: [RecallContents.Source] = []
@@ -52,9 +53,18 @@ extension MemoryStore {
         return try RecallContents(writer.database, sources, appliedIndex: writer.context.meta.applied.index)
     }
 
+    /// Builds the recall index as a start would, for the models that are selected now.
+    func reloadedIndex(_ writer: Writer) throws(StoreError) -> RecallIndex {
+        let models = index.state.withLock { $0.models.map(\.model) }
+        let contents = try Self.recallContents(writer, models: models, job: indexingJob)
+        if let warning = contents.warning { vectorWarning.withLock { $0 = warning } }
+        return Self.recallIndex(contents, options, indexingJob: indexingJob)
+    }
+
     /// Builds the recall index for a newly installed snapshot. Vectors that are both in memory and in the snapshot are
     /// reused, because building the HNSW graph is slow.
     func replacedIndex(_ fresh: Writer, appliedBefore: UInt64) throws(StoreError) -> RecallIndex {
+        guard isReadable(), fresh.isReadable else { return try reloadedIndex(fresh) }
         var sources: [RecallContents.Source] = []
         for old in index.state.withLock({ $0.models }) {
             // The new generation gets no vector until the erased ones are discarded.
@@ -86,7 +96,9 @@ extension MemoryStore {
     static func recallIndex(
         _ contents: RecallContents, _ options: StoreOptions, indexingJob: VectorIndexingJob?
     ) -> RecallIndex {
-        guard let indexingJob else { return RecallIndex(contents, textCacheBytes: options.textCacheBytes) }
+        guard let indexingJob, contents.isLoaded else {
+            return RecallIndex(contents, textCacheBytes: options.textCacheBytes)
+        }
         let signal = indexingJob.signal
         let index = RecallIndex(contents, textCacheBytes: options.textCacheBytes) { signal.notify() }
         indexingJob.serve(index)
@@ -120,6 +132,8 @@ extension MemoryStore {
     /// Loads the stored vectors of up to `rowsMax` more rows. This blocks apply for a few milliseconds. Thread-safe.
     /// - Returns: whether any model was still being loaded.
     public func loadVectors(rowsMax: Int64 = 256) throws(StoreError) -> Bool {
+        // All selected models are loaded when the store becomes readable.
+        guard isReadable() else { return false }
         try replaceDamagedIndexes()
         guard index.state.withLock({ $0.models.contains { $0.loadedRow != nil } }) else { return false }
         try writerLock.withLock { () throws(StoreError) in

@@ -37,6 +37,7 @@ extension MemoryStore {
                 found.append("the embedding model selection held in memory differs from the one in the database")
             }
         }
+        guard isReadable() else { return found }
         let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }
         let fresh = RecallIndex(
             try RecallContents(database, models.map { .init(model: $0) }, appliedIndex: applied().index))

@@ -243,7 +243,7 @@ public final class MemoryStore: @unchecked Sendable {
 
     deinit { indexingJob?.stop() }
 
-    /// The in-memory recall index. Thread-safe.
+    /// The in-memory recall index, which is empty until the store is readable. Thread-safe.
     var index: RecallIndex { pool.index }
 
     /// Publishes the applied state to other threads. Its rows may not be committed yet; the next read commits them.

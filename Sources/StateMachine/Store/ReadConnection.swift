@@ -5,7 +5,7 @@ final class ReadConnection {
     let generation: Generation
     let database: Database
     /// The state of the FTS5 ranking function `word_rank`.
-    let wordRank = WordRank()
+    let wordRank: WordRank
     /// The state of the FTS5 function `count_phrases`.
     let phraseCounter = PhraseCounter()
     /// The connection belongs to a `PinnedRead`, and never returns to the pool.
@@ -19,6 +19,7 @@ final class ReadConnection {
         database = try Database(
             path: generation.databasePath, files: generation.directory.files, mode: .readOnly, cacheBytes: cacheBytes,
             keeping: generation)
+        wordRank = WordRank(database.segmenter)
         guard wordRank.register(database.handle) == SQLITE_OK, phraseCounter.register(database.handle) == SQLITE_OK
         else { throw Database.error(database.handle, doing: "configure \(database.path)") }
     }

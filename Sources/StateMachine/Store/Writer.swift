@@ -86,8 +86,10 @@ final class Writer {
         return try Writer(generation: generation, options: options)
     }
 
-    /// Whether the applied state is one that reads support, and no row migration is in progress.
-    var isReadable: Bool { context.meta.isReadable && !context.isMigrating }
+    /// Whether the applied state has the tables, the rows and the full-text index that reads assume.
+    var isReadable: Bool {
+        context.meta.featureLevel >= FeatureLevel.min && context.meta.hasWordIndex && !context.isMigrating
+    }
 
     /// Whether a transaction is open. SQLite rolls back automatically after some errors (disk full, I/O).
     var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }

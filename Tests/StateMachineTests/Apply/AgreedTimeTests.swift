@@ -87,7 +87,7 @@ import Testing
         try test.apply(.store(storing("old", title: "t", expiresAt: time(Self.day))))
         try Self.runRound(test, answers)
         try test.apply(.store(storing("new", title: "t", at: 9 * Self.day)), at: 9 * Self.day)
-        #expect(try test.read { reader throws(StoreError) in try reader.isArchived("old") } == isArchived)
+        #expect(try test.inspect { reader throws(StoreError) in try reader.isArchived("old") } == isArchived)
         #expect(try (test.memory("new") != nil) == isArchived)
     }
 

@@ -22,10 +22,12 @@ import Testing
         try test.raise(to: FeatureLevel.policyEnforcement)
         try test.reopen()
         #expect(test.store.featureLevel() == FeatureLevel.policyEnforcement)
-        #expect(try test.read { $0.segmenter == nil })
+        #expect(try test.inspect { reader throws(StoreError) in try !Meta.read(reader.database).hasWordIndex })
         while try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500))) != .counted(0) {}
         try test.reopen()
-        #expect(try test.read { $0.segmenter != nil && $0.database.has(.policyEnforcement) })
+        let meta = try test.inspect { reader throws(StoreError) in try Meta.read(reader.database) }
+        #expect(meta.hasWordIndex)
+        #expect(meta.featureLevel == FeatureLevel.policyEnforcement)
     }
 
     @Test(arguments: [false, true])
@@ -48,13 +50,13 @@ import Testing
             push.links = [key]
             if let pushedEnd { push.invalidations = [InvalidateCommand(key: key, validUntil: pushedEnd)] }
             try test.apply(.push(push))
-            let link = try test.read { reader throws(StoreError) in try reader.link(key) }
+            let link = try test.inspect { reader throws(StoreError) in try reader.link(key) }
             #expect(link != nil && link?.validUntil == end)
         }
     }
 
     @Test func `the lists of an export are the same when read row by row`() throws {
-        try test.raise(to: FeatureLevel.policyEnforcement)
+        try test.raise(to: FeatureLevel.max)
         try test.apply(.storeBatch((0..<9).map { storing("m\($0)", expiresAt: $0 < 3 ? time(1) : nil) }))
         for number in 0..<8 {
             let key = LinkKey(sourceID: "m8", targetID: "m\(number)", relation: "related_to")
@@ -80,7 +82,7 @@ import Testing
     /// second, which that filter cannot resolve either.
     @Test(arguments: [30, 400, 5_000])
     func `recall, search and list return consistent rows under random filters`(size: Int) throws {
-        try test.raise(to: FeatureLevel.policyEnforcement)
+        try test.raise(to: FeatureLevel.max)
         var state = UInt64(size)
         func draw(_ bound: Int) -> Int {
             state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407

@@ -67,8 +67,8 @@ import Testing
         #expect(memory.accessCount == 1 && memory.lastAccessedAt == time(5))
         #expect(memory.expiresAt == time(5 + 3600), "an upsert without an expiry keeps the existing one")
         #expect(memory.metadata == #"{"agent_id":"alice","z":true}"#, "the author is immutable, the rest is replaced")
-        #expect(try test.search("old").isEmpty)
-        #expect(try test.search("new") == ["a"])
+        #expect(try test.indexedIDs(matching: "old").isEmpty)
+        #expect(try test.indexedIDs(matching: "new") == ["a"])
         try checkFullText(directory: test.directory.path)
     }
 
@@ -88,7 +88,7 @@ import Testing
         #expect(update != .notFound)
         try test.apply(.update(UpdateCommand(id: "a", content: "\u{1112}\u{1161}\u{11AB}", at: time(2))))
         #expect(try test.memory("a")?.content.utf8.elementsEqual("\u{1112}\u{1161}\u{11AB}".utf8) == true)
-        #expect(try test.search("\u{1112}\u{1161}\u{11AB}") == ["a"], "the index follows the bytes")
+        #expect(try test.indexedIDs(matching: "\u{1112}\u{1161}\u{11AB}") == ["a"], "the index follows the bytes")
         try checkFullText(directory: test.directory.path)
     }
 
@@ -98,7 +98,7 @@ import Testing
         let before = try test.memory("a")
         #expect(try test.apply(.store(storing("a", title: "two"))) == .idTaken(id: "a"))
         #expect(try test.memory("a") == before)
-        #expect(try test.read { reader throws(StoreError) in try reader.count() } == 1)
+        #expect(try test.inspect { reader throws(StoreError) in try reader.count() } == 1)
     }
 
     @Test func `an exact ID lookup is case-sensitive`() throws {
@@ -204,7 +204,7 @@ import Testing
         #expect(try test.memory("a") == nil)
         #expect(try test.apply(.delete(DeleteCommand(id: "a"))) == .notFound)
         #expect(try test.apply(.update(UpdateCommand(id: "a", at: time(1)))) == .notFound)
-        #expect(try test.search("title").isEmpty)
+        #expect(try test.indexedIDs(matching: "title").isEmpty)
         try checkFullText(directory: test.directory.path)
     }
 
@@ -218,9 +218,9 @@ import Testing
         #expect(try set(3, expecting: 0) == .registerConflict(version: 2, value: [2]))
         #expect(try set(4, expecting: 2) == .registerSet(version: 4))
         #expect(try set(5, expecting: nil) == .registerSet(version: 5))
-        let found = try test.read { reader throws(StoreError) in try reader.register("k") }
+        let found = try test.inspect { reader throws(StoreError) in try reader.register("k") }
         #expect(found?.version == 5 && found?.value == [5])
-        #expect(try test.read { reader throws(StoreError) in try reader.register("other") } == nil)
+        #expect(try test.inspect { reader throws(StoreError) in try reader.register("other") } == nil)
     }
 }
 
@@ -231,6 +231,12 @@ func touching(_ ids: [String], at seconds: Int64, short: Int64 = 3_600, mid: Int
 }
 
 extension TestStore {
+    /// Asks the full-text index itself, which is complete below level 11. An entry without a row gives an empty id.
+    func indexedIDs(matching word: String) throws -> [String] {
+        let sql = "SELECT (SELECT id FROM memories WHERE row = found.rowid) FROM memories_fts(?1) AS found"
+        return try inspect { reader throws(StoreError) in try reader.database.rows(sql, [.text(word)]) { $0.text(0) } }
+    }
+
     func search(_ text: String, now: Int64 = 0) throws -> [String] {
         try read { reader throws(StoreError) in try reader.search(SearchQuery(text: text), now: time(now)).map(\.id) }
     }

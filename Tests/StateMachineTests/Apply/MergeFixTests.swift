@@ -145,7 +145,7 @@ import Testing
             key: Self.link, createdAt: time(1), validFrom: time(1), validUntil: time(end), observedBy: nil)
         let command = MergeRowsCommand(rows: ImportCommand(links: [link], at: time(99)), rule: .skip)
         try test.apply(.mergeRows(command), by: "importer")
-        return try #require(try test.read { reader throws(StoreError) in try reader.link(Self.link) }).validUntil
+        return try #require(try test.inspect { reader throws(StoreError) in try reader.link(Self.link) }).validUntil
     }
 
     @Test func `an import ends a link`() throws {
@@ -176,7 +176,7 @@ extension TestStore {
     fileprivate var archivedTexts: [String] { get throws { try texts(in: "archive") } }
 
     private func texts(in table: String) throws -> [String] {
-        try read { reader throws(StoreError) in
+        try inspect { reader throws(StoreError) in
             try reader.database.rows("SELECT content FROM \(table) ORDER BY 1", []) { $0.text(0) }
         }
     }

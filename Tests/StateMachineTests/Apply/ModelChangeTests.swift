@@ -11,7 +11,7 @@ import Testing
     private static let new = VectorModel(tag: "new", dimension: 4)
     private let test: TestStore
 
-    /// Stores two memories with vectors as a level 5 build would, then raises the level to 6.
+    /// Stores two memories with vectors as a level 5 build would, then raises the level.
     init() throws {
         var options = StoreOptions()
         options.vectorModel = Self.old
@@ -22,7 +22,7 @@ import Testing
             SetVectorsCommand.Item(id: id, entry: .init(text: Self.digest(id), vector: VectorBytes.bytes(vector)))
         }
         try test.apply(.setVectors(SetVectorsCommand(model: "old", items: items)))
-        try test.raise(to: FeatureLevel.embeddingModels)
+        try test.raise(to: FeatureLevel.max)
     }
 
     private static func digest(_ id: String) -> TextDigest { TextDigest(title: "title \(id)", content: "content") }
@@ -125,7 +125,6 @@ import Testing
     }
 
     @Test func `a refused text is listed and waits for no vector, until its text changes`() throws {
-        try test.raise(to: FeatureLevel.externalVectors)
         try set("a", RefusedText.marker[0], of: "old")
         func refused() throws -> [RefusedText] {
             try test.read { reader throws(StoreError) in try reader.refusedTexts(of: "old", limit: 9) }

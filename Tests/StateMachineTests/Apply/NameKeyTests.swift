@@ -102,7 +102,7 @@ import struct RaftCore.SplitMix64
         _ = try test.store.apply([Self.raise(test.store.applied().index + 1, to: 3)])
         #expect(try test.memory("a")?.namespace == "n" && test.memory("a")?.tags == ["x", "two words"])
         #expect(try test.memory("b")?.namespace == "n " && test.memory("c")?.namespace == "n")
-        #expect(try test.read { reader throws(StoreError) in try reader.standard(of: "n") }?.memoryID == "a")
+        #expect(try test.inspect { reader throws(StoreError) in try reader.standard(of: "n") }?.memoryID == "a")
         #expect(try test.store.problems() == [])
     }
 

@@ -41,7 +41,7 @@ import Testing
     }
 
     private static func changes(_ test: TestStore, after number: Int64 = 0) throws -> [Change] {
-        try test.read { reader throws(StoreError) in try reader.changes(after: number, limit: 1_000).changes }
+        try test.inspect { reader throws(StoreError) in try reader.changes(after: number, limit: 1_000).changes }
     }
 
     @Test func `only a newer row replaces text and tags, but any row raises priority and access count`() throws {
@@ -295,9 +295,10 @@ import Testing
             try test.apply(.update(UpdateCommand(id: "m", content: large + "\(round)", at: time(Int64(round)))))
         }
         for _ in 0..<2 {
-            let page = try test.read { reader throws(StoreError) in try reader.changes(after: 0, limit: 10) }
+            let page = try test.inspect { reader throws(StoreError) in try reader.changes(after: 0, limit: 10) }
             #expect(page.hasGap)
-            let rest = try test.read { reader throws(StoreError) in try reader.changes(after: page.last - 1, limit: 10)
+            let rest = try test.inspect { reader throws(StoreError) in
+                try reader.changes(after: page.last - 1, limit: 10)
             }
             #expect(!rest.hasGap && rest.changes.count == 1)
             try test.reopen()

@@ -18,7 +18,7 @@ import Testing
         let test = try Self.store(level: 1)
         try test.apply(.store(storing("a")))
         #expect(test.store.featureLevel() < FeatureLevel.baseline)
-        #expect(try test.read { reader throws(StoreError) in try reader.links(of: "a") } == [])
+        #expect(try test.inspect { reader throws(StoreError) in try reader.links(of: "a") } == [])
         let raise = LogCommand(index: 3, term: 1, kind: .configuration(featureLevel: 2), command: [2])
         let again = LogCommand(index: 4, term: 1, kind: .configuration(featureLevel: 2), command: [3])
         _ = try test.store.apply([raise, again])
@@ -64,7 +64,7 @@ import Testing
         #expect(try promote(to: "a/b") == .promoted(id: "clone-a/b"))
         #expect(try promote(to: "a") == .promoted(id: "top"))
         #expect(try test.memory("top")?.content == "new")
-        let links = try test.read { reader throws(StoreError) in try reader.links(of: "deep") }
+        let links = try test.inspect { reader throws(StoreError) in try reader.links(of: "deep") }
         #expect(links.map(\.sourceID).sorted() == ["clone-a/b", "top"])
         #expect(links.allSatisfy { $0.targetID == "deep" && $0.relation == "derived_from" })
     }
@@ -88,7 +88,8 @@ import Testing
             Issue.record("an impossible action was executed")
             return
         }
-        let shown = try test.read { reader throws(StoreError) in try reader.pendingActions(status: "pending", limit: 9)
+        let shown = try test.inspect { reader throws(StoreError) in
+            try reader.pendingActions(status: "pending", limit: 9)
         }
         #expect(shown.map(\.id) == ["p1"] && shown.first?.decidedBy == nil)
     }
@@ -149,7 +150,7 @@ import Testing
             .governed(
                 GovernedCommand(
                     action: .store(storing("a", namespace: "n")), caller: "bob", pendingID: "p", at: time(1))))
-        let waiting = try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10) }
+        let waiting = try test.inspect { reader throws(StoreError) in try reader.deliveries(limit: 10) }
         #expect(waiting.map(\.subscriptionID) == ["s1", "s3"])
         #expect(waiting.allSatisfy { $0.event == "memory_store" && $0.memoryID == "a" && $0.agentID == "bob" })
         // A store executed by an approval notifies subscribers like any other store.
@@ -162,12 +163,12 @@ import Testing
             .governed(
                 GovernedCommand(
                     action: .store(storing("late", namespace: "n")), caller: "eve", pendingID: "p2", at: time(1))))
-        #expect(try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10).count } == 2)
+        #expect(try test.inspect { reader throws(StoreError) in try reader.deliveries(limit: 10).count } == 2)
         try test.apply(
             .registerAgent(AgentCommand(agentID: "judge", agentType: "human", capabilities: [], id: "j", at: time(1))))
         try test.apply(
             .decide(DecideCommand(pendingID: "p2", isApproval: true, caller: "judge", freshID: "made", at: time(1))))
-        let approved = try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10).suffix(2) }
+        let approved = try test.inspect { reader throws(StoreError) in try reader.deliveries(limit: 10).suffix(2) }
         #expect(approved.allSatisfy { $0.memoryID == "made" && $0.agentID == "eve" })
         let more = approved.map { SettleDeliveriesCommand.Result(number: $0.number, isDelivered: true) }
         #expect(try test.apply(.settleDeliveries(SettleDeliveriesCommand(results: more, at: time(2)))) == .counted(2))
@@ -177,7 +178,7 @@ import Testing
         #expect(
             try test.apply(.settleDeliveries(SettleDeliveriesCommand(results: results + results, at: time(2))))
                 == .counted(2))
-        let rows = try test.read { reader throws(StoreError) in try reader.subscriptions(owner: nil) }
+        let rows = try test.inspect { reader throws(StoreError) in try reader.subscriptions(owner: nil) }
         let counts = rows.sorted { $0.id < $1.id }.map { [$0.dispatchCount, $0.failureCount] }
         #expect(counts == [[2, 0], [0, 0], [2, 1], [0, 0]])
     }

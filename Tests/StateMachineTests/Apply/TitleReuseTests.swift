@@ -46,7 +46,7 @@ import Testing
 
     /// Returns each live memory as `id title content`.
     private static func live(_ test: TestStore) throws -> [String] {
-        try test.read { reader throws(StoreError) in try reader.memories(afterRow: 0, limit: 100) }
+        try test.inspect { reader throws(StoreError) in try reader.memories(afterRow: 0, limit: 100) }
             .map { "\($0.memory.id) \($0.memory.title) \($0.memory.content)" }.sorted()
     }
 
@@ -216,7 +216,7 @@ import Testing
         for restored: Int64 in [33, 34] {
             try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: restored))], isFetched: true)
         }
-        let archived = try test.read { reader throws(StoreError) in try reader.archivedMemory(id: "A") }
+        let archived = try test.inspect { reader throws(StoreError) in try reader.archivedMemory(id: "A") }
         let isKept = level == FeatureLevel.facts
         #expect(archived?.content == (isKept ? "new" : nil))
         #expect(try Self.live(test).isEmpty == isKept)
@@ -233,7 +233,7 @@ import Testing
         let collect = CollectCommand(at: time(33), archives: true, countMax: 9)
         #expect(try test.apply(.collect(collect), at: 33) == .counted(1))
         try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: 34))], isFetched: true)
-        let last = try test.read { reader throws(StoreError) in try reader.changes(through: .max, limit: 1) }
+        let last = try test.inspect { reader throws(StoreError) in try reader.changes(through: .max, limit: 1) }
         #expect(last.map(\.kind) == [.archived])
         try Self.push(test, [.row(Self.row("A", "t", "later", tier: .long, at: 40))], isFetched: true)
         #expect(try Self.live(test) == ["A t later"])
@@ -245,7 +245,7 @@ import Testing
         try test.apply(.store(storing("A", title: "t", content: "mine", at: 10)))
         try test.apply(.archive(ArchiveCommand(ids: ["A"], reason: "r", at: time(20))))
         try Self.push(test, [.row(Self.row("A", "t", "theirs", at: 30))])
-        let texts = try test.read { reader throws(StoreError) in
+        let texts = try test.inspect { reader throws(StoreError) in
             var texts: [String] = []
             try reader.database.forEachVersion(of: "A", below: Change.indexMax) { memory in
                 texts.append(memory.content)

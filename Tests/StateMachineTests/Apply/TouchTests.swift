@@ -66,7 +66,7 @@ import Testing
         let test = try TestStore()
         try test.apply(.store(storing("a", content: "needle")))
         for second in 1...12 { try test.apply(.touch(touching(["a"], at: Int64(second)))) }
-        #expect(try test.search("needle") == ["a"])
+        #expect(try test.indexedIDs(matching: "needle") == ["a"])
         try checkFullText(directory: test.directory.path)
     }
 

@@ -29,7 +29,7 @@ import Testing
         try test.read { reader throws(StoreError) in
             let scorer = reader.connection.wordRank
             var ranks: [Int64: Double] = [:]
-            try scorer.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
+            try scorer.with(words, averageLength: 9) { () throws(StoreError) in
                 try reader.eachMatch(of: PhraseQuery(groups: words.map(\.forms))) { (row, counts) throws(StoreError) in
                     ranks[row] = scorer.rank(counts, length: try reader.textLength(of: row, known: nil))
                     return true
@@ -39,7 +39,7 @@ import Testing
             let read = try reader.database.statement(
                 "SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
             let columns = try reader.database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-            try reader.connection.wordRank.with(words, reader.segmenter, averageLength: 9) { () throws(StoreError) in
+            try reader.connection.wordRank.with(words, averageLength: 9) { () throws(StoreError) in
                 for row in 1...Int64(texts.count) {
                     try read.bind(1, row)
                     #expect(try read.step())

@@ -16,7 +16,7 @@ import Testing
     }
 
     private func count(_ source: String) throws -> Int64 {
-        try test.read { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM \(source)") }
+        try test.inspect { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM \(source)") }
     }
 
     private func trim(onDay day: Int64) throws {

@@ -40,6 +40,7 @@ import Testing
         try expectRule(from: FeatureLevel.removals) { test in
             try test.apply(.store(storing("a")))
             try trim(test)
+            try test.raise(to: FeatureLevel.max)
             return try !mayLackRemoval(test)
         }
     }

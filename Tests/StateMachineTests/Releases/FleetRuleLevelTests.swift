@@ -44,7 +44,7 @@ import Testing
         let fleet = FleetState(id: 1, secret: [], shardName: "s1", shards: [], map: map)
         let scope = MoveScope(plan.subtree, in: fleet, isOwned: true)
         var page = MovePageCommand(move: 1, earlierPages: 0, counters: MoveCounters(version: 9, recordVersion: 9))
-        _ = try source.read { reader throws(StoreError) in
+        _ = try source.inspect { reader throws(StoreError) in
             try reader.database.walk(scope, after: nil, kinds: [.live, .record]) { key throws(StoreError) in
                 page.items.append(try reader.database.item(key))
                 return true

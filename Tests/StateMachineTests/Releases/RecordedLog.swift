@@ -48,7 +48,7 @@ struct RecordedLog: Codable {
             return Self.shortHash(of: outcome + store.applied().digest)
         }
         try store.endTransaction()
-        let tables = try store.read { reader throws(StoreError) in try reader.tableDigests() }
+        let tables = try store.readAtAnyLevel { reader throws(StoreError) in try reader.tableDigests() }
         return digests + [Self.shortHash(of: tables.flatMap(\.digest))]
     }
 

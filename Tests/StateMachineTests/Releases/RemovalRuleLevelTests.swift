@@ -143,7 +143,7 @@ import Testing
         try test.raise(to: level)
         let space = RecordSpace(["s"])
         try test.apply(.writeRecords(WriteRecordsCommand([RecordStep(.put(space, key: "k", RecordContent([49])))])))
-        let records = try test.read { reader throws(StoreError) in
+        let records = try test.inspect { reader throws(StoreError) in
             try reader.records([RecordQuery(RecordSelection(space))], at: baseNanoseconds)[0].items
         }
         var report = MergeReport()

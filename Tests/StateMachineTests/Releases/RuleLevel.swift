@@ -63,6 +63,6 @@ extension TestStore {
 
     /// - Parameter source: a table, with an optional `WHERE` clause.
     func count(_ source: String) throws -> Int64 {
-        try read { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM \(source)") }
+        try inspect { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM \(source)") }
     }
 }

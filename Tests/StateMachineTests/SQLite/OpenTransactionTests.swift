@@ -14,7 +14,7 @@ import Testing
     init() throws {
         var options = StoreOptions()
         options.openEntriesMax = 50
-        test = try TestStore(options: options)
+        test = try TestStore.readable(options: options)
         let many = (0...SmallStoreLookup.rowsMax).map { storing("old\($0)", title: "filler\($0)") }
         try test.apply(many.map { envelope(.store($0)) })
     }
@@ -47,7 +47,6 @@ import Testing
     }
 
     @Test func `a remembered text shares the transaction, which only a read of its namespace commits`() throws {
-        try test.raise(to: FeatureLevel.max)
         try applyLeavingOpen(
             .remember(RememberCommand(store: storing("a", namespace: "n"), caller: "c", pendingID: "p")))
         #expect(test.store.hasOpenTransaction)
@@ -58,7 +57,6 @@ import Testing
     }
 
     @Test func `vectors commit the transaction that they join`() throws {
-        try test.raise(to: FeatureLevel.embeddingModels)
         try applyLeavingOpen(.store(storing("a")))
         try applyLeavingOpen(.setPassages(SetPassagesCommand(model: "m", items: [])))
         #expect(!test.store.hasOpenTransaction)
@@ -78,6 +76,7 @@ import Testing
         test.options.walCheckpointBytes = 1 << 20
         try test.reopen()
         let writer = try #require(test.store.writerForTests)
+        try writer.checkpoint()
         try writer.reorganize("CREATE TABLE ballast AS SELECT zeroblob(1200000)")
         try writer.checkpointIfDue()
         for _ in 0..<3_000 where !writer.isCommitDue { try await Task.sleep(for: .milliseconds(10)) }
@@ -105,6 +104,8 @@ import Testing
     }
 
     @Test func `acknowledged entries survive a disk-full rollback, and no read misses them`() throws {
+        test.options.apply.textTailEntriesMax = 0
+        try test.reopen()
         let words = (0..<1_500).map { "w\($0)" }.joined(separator: " ")
         try applyLeavingOpen(.store(storing("a", content: words)))
         // The rows already have their pages, but the full-text index allocates its pages at commit.

@@ -18,7 +18,7 @@ import Testing
 
     private func lastScope(_ test: TestStore) throws -> [UInt8] {
         let sql = "SELECT scope FROM changes ORDER BY number DESC LIMIT 1"
-        return Array(try test.read { reader throws(StoreError) in try reader.database.text(sql) }.utf8)
+        return Array(try test.inspect { reader throws(StoreError) in try reader.database.text(sql) }.utf8)
     }
 
     @Test(arguments: oddScopes) func `a request has the scope that its memory would have`(scope: String) throws {
@@ -35,7 +35,7 @@ import Testing
         let test = try store()
         try test.apply(.store(storing("A", metadata: metadata)))
         try test.archive("A")
-        let place = try test.read { reader throws(StoreError) in
+        let place = try test.inspect { reader throws(StoreError) in
             var change = Change(number: 0, kind: .archived, id: "A")
             try reader.database.locate(&change)
             return change.place
@@ -79,7 +79,7 @@ import Testing
             ]
             let payload: JSONValue = ["content": value(&random, depth: 0), "metadata": metadata]
             let sql = "SELECT coalesce(member_text(?1, '$.metadata.scope'), 'private')"
-            let text = try test.read { reader throws(StoreError) in
+            let text = try test.inspect { reader throws(StoreError) in
                 try reader.database.row(sql, [.text(payload.text)]) { Array($0.text(0).utf8) }
             }
             #expect(text == Array(MetadataFields(metadata: metadata.text).scope.utf8), "\(payload.text)")

@@ -9,7 +9,7 @@ import Testing
 @Suite(.serialized) struct SQLiteHazardTests {
     @Test(arguments: 1...3)
     func `a commit while a background checkpoint starts a pass is not lost`(pass: Int) throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         test.store.close()
         test.store = try MemoryStore.open(directory: test.directory.path, options: test.options, files: PausingFiles())
         var count = 0
@@ -53,7 +53,7 @@ import Testing
     }
 
     @Test func `a read of a state before the last commit reports corruption`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         for id in ["a", "b"] { try test.apply(.store(storing(id))) }
         try test.store.withWriteConnection { database throws(StoreError) in
             try database.execute("UPDATE meta SET applied_index = 1")

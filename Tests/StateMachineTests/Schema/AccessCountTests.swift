@@ -24,14 +24,19 @@ import struct RaftCore.SplitMix64
     private func answers(of test: TestStore) throws -> [[String]] {
         var unread = ListQuery()
         unread.isUnreadOnly = true
-        var recall = RecallQuery(context: "sea")
-        recall.ranking = .compat
-        return try test.read { (reader) throws(StoreError) in
+        return try test.inspect { (reader) throws(StoreError) in
             [
                 try reader.list(ListQuery(), now: time(0)).map { "\($0.jsonObject)" },
                 try reader.list(unread, now: time(0)).map(\.id),
-                try reader.recall(recall, now: time(0)).hits.map { "\($0.memory.id) \($0.score)" },
             ]
+        }
+    }
+
+    private func scores(of test: TestStore) throws -> [String] {
+        var recall = RecallQuery(context: "sea")
+        recall.ranking = .compat
+        return try test.read { (reader) throws(StoreError) in
+            try reader.recall(recall, now: time(0)).hits.map { "\($0.memory.id) \($0.score)" }
         }
     }
 
@@ -48,6 +53,9 @@ import struct RaftCore.SplitMix64
             for test in [inRows, apart] { try test.apply(command, at: second) }
             try #require(try answers(of: apart) == answers(of: inRows), "at second \(second)")
         }
+        try inRows.raise(to: FeatureLevel.max)
+        try #require(try !scores(of: inRows).isEmpty)
+        #expect(try scores(of: apart) == scores(of: inRows))
         for id in Self.ids { try apart.apply(.delete(DeleteCommand(id: id))) }
         let left = try apart.read { (reader) throws(StoreError) in
             try reader.database.integer("SELECT count(*) FROM accesses")

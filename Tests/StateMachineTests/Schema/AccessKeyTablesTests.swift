@@ -18,12 +18,12 @@ import Testing
         try test.raise(to: level)
         try test.apply(.key(.create(key, isGradual: false)))
         try test.reopen()
-        #expect(try test.read { $0.segmenter == nil && $0.database.has(.accessKeys) })
+        #expect(try test.inspect { reader throws(StoreError) in try !Meta.read(reader.database).hasWordIndex })
         for _ in 0..<100 where test.store.isMigrating() {
             try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500)))
         }
         try test.reopen()
-        #expect(try test.read { $0.segmenter != nil && $0.database.has(.accessKeys) })
+        #expect(try test.inspect { reader throws(StoreError) in try Meta.read(reader.database).hasWordIndex })
         #expect(test.store.keyRing().keys == [key] && test.store.featureLevel() == level)
         #expect(try test.apply(.store(storing("a"))) == .refused(.notAdmitted, detail: ""))
     }
@@ -37,10 +37,11 @@ import Testing
                 write.credential = Credential(.key(key.id), address: "::1")
                 return write
             })
+        try test.raise(to: FeatureLevel.max)
         let page = try test.read { reader throws(StoreError) in try reader.audit(AuditQuery()) }
         #expect(page.trimmedIndex == 52 && page.rows.count { $0.credential?.kind == .key(key.id) } == 20)
         #expect(
-            try test.read { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM askers") }
+            try test.inspect { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM askers") }
                 == 21)
     }
 

@@ -3,7 +3,7 @@ import Testing
 @testable import MnemeStore
 @testable import StateMachine
 
-/// A large store that is raised to feature level 3 migrates its rows in steps and keeps serving all of them meanwhile.
+/// A large store that is raised to feature level 3 migrates its rows in steps, while writes continue.
 @Suite struct RowMigrationTests {
     private static let rows = 1_100
 
@@ -46,25 +46,24 @@ import Testing
         return log
     }
 
-    @Test func `search works during the migration and finds words of all scripts afterwards`() throws {
+    @Test func `a migration continues after a restart, and then words of all scripts are found`() throws {
         let test = try Self.store()
         #expect(!test.store.isMigrating())
         let log = Self.log(from: test.store.applied().index + 1)
         _ = try test.store.apply([log[0]])
         #expect(test.store.isMigrating())
-        #expect(try Self.found(test, "部署") == 0 && Self.found(test, "number") == Self.rows)
         var steps = 0
         for entry in log.dropFirst() {
             _ = try test.store.apply([entry])
             steps += 1
             if steps == 50 {
-                #expect(try Self.found(test, "部署") == 0 && Self.found(test, "新的部署") == 13)
                 try test.reopen()
                 #expect(test.store.isMigrating())
             }
         }
         #expect(!test.store.isMigrating())
         #expect(try test.store.problems() == [])
+        try test.raise(to: FeatureLevel.max)
         #expect(try Self.found(test, "新的部署") == 40 && Self.found(test, "环境") == 40)
         #expect(try Self.found(test, "每周部署") == Self.rows - 80)
         let west = try #require(try test.memory("west"))
@@ -95,6 +94,7 @@ import Testing
         while test.store.isMigrating() { try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500))) }
         guard case .counted(let count) = try test.apply(.forget(forget)) else { return #expect(Bool(false)) }
         #expect(count > Self.rows - 30)
+        try test.raise(to: FeatureLevel.max)
         #expect(try Self.found(test, "部署") == 0 && test.store.problems() == [])
     }
 }

@@ -9,11 +9,11 @@ import Testing
         let test = try TestStore()
         for level in 0...FeatureLevel.max {
             try test.raise(to: level)
-            let names = try test.read { reader throws(StoreError) in
+            let names = try test.inspect { reader throws(StoreError) in
                 try reader.database.rows("SELECT name FROM sqlite_master WHERE type = 'table'", []) { $0.text(0) }
             }
             let replicated = names.filter { !$0.hasPrefix("memories_fts") }
-            let digests = try test.read { reader throws(StoreError) in try reader.tableDigests() }
+            let digests = try test.inspect { reader throws(StoreError) in try reader.tableDigests() }
             #expect(digests.map(\.table).sorted() == replicated.sorted(), "level \(level)")
         }
     }
@@ -29,7 +29,7 @@ import Testing
         for (level, version) in zip(UInt16(0)..., versions) {
             for test in [gradual, try TestStore()] {
                 try test.raise(to: level)
-                let found = try test.read { $0.database.schemaVersion }
+                let found = try test.inspect { $0.database.schemaVersion }
                 #expect(found == version, "level \(level)")
             }
         }

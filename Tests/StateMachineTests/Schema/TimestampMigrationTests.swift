@@ -47,12 +47,13 @@ import Testing
         #expect(try test.memory("plain") == before)
         let old = try #require(try test.memory("old"))
         #expect(old.createdAt == "2020-03-01T09:00:00+00:00" && old.lastAccessedAt == "2020-03-01T04:00:00.120+00:00")
-        let live = try test.read { reader throws(StoreError) in try reader.list(ListQuery(), now: time(10_000)) }
+        let live = try test.inspect { reader throws(StoreError) in try reader.list(ListQuery(), now: time(10_000)) }
         #expect(live.map(\.id).sorted() == ["old", "plain", "python", "west"])
-        let archived = try test.read { reader throws(StoreError) in
+        let archived = try test.inspect { reader throws(StoreError) in
             try reader.archived(namespace: nil, limit: 10, offset: 0)
         }
         #expect(archived.map(\.archivedAt) == ["2026-01-01T00:00:00+00:00"])
+        try test.raise(to: FeatureLevel.max)
         let events = try test.read { reader throws(StoreError) in
             try reader.timeline(of: "west", since: nil, until: nil, limit: 10)
         }

@@ -36,7 +36,10 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `reads of one agent's data do not visit the namespaces or rows of the others`() throws {
-        let test = try TestStore()
+        var options = StoreOptions()
+        // A connection's first search would read the whole tail of the full-text index.
+        options.apply.textTailEntriesMax = 0
+        let test = try TestStore.readable(options: options)
         let others = (0..<Self.crowd).map { storing("m\($0)", namespace: "agents/a\($0)") }
         let own = [storing("own", content: "zircon", namespace: "agents/me"), storing("e", namespace: "équipe/a")]
         try test.apply((others + own).map { envelope(.store($0)) })

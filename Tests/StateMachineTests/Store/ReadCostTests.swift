@@ -11,7 +11,7 @@ import struct RaftCore.SplitMix64
 
     private let test: TestStore
 
-    init() throws { test = try TestStore() }
+    init() throws { test = try TestStore.readable() }
 
     private func fill(_ make: (Int) -> StoreCommand) throws {
         try test.apply((0..<Self.rowCount).map { envelope(.store(make($0))) })

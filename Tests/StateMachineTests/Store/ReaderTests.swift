@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test func `an id is found exactly, else by a prefix that ignores case and has no wildcards`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         let ids = ["ab", "abc1", "ABD2", "a%x", "a_y", "zeta", "Zeta2", "ünï", "\u{10FFFF}x"]
         try test.apply(.storeBatch(ids.map { storing($0) }))
         for id in ids { #expect(found(try lookup(test, id)) == id) }
@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func `the ids of an ambiguous prefix are bounded, and found through the index`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(.storeBatch((0..<300).map { storing("p\($0)") }))
         guard case .ambiguous(let ids) = try lookup(test, "P") else {
             Issue.record("not ambiguous")
@@ -54,8 +54,7 @@ import Testing
     }
 
     @Test func `the size of the history is measured in the order of the table`() throws {
-        let test = try TestStore()
-        try test.raise(to: FeatureLevel.historyFixes)
+        let test = try TestStore.readable()
         let plan = try test.read { (reader) throws(StoreError) in
             try reader.database.rows("EXPLAIN QUERY PLAN " + HistorySize.sumsSQL, []) { $0.text(3) }
         }
@@ -63,7 +62,7 @@ import Testing
     }
 
     @Test func `list orders by priority, update and id, and filters exactly`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply([
             envelope(.store(storing("c", tier: .long, priority: 9, at: 5, metadata: #"{"agent_id":"alice"}"#))),
             envelope(.store(storing("b", priority: 9, at: 5))), envelope(.store(storing("a", priority: 9, at: 4))),
@@ -90,7 +89,7 @@ import Testing
     }
 
     @Test func `similar titles are ordered by rank in a small store`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(
             .storeBatch([
                 storing("a", title: "red apple pie", content: "x"), storing("b", title: "green apple", content: "x"),
@@ -106,7 +105,7 @@ import Testing
     }
 
     @Test func `similar titles are chosen from the newest matches in a large store`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         for start in stride(from: 0, to: 1_200, by: 400) {
             try test.apply(
                 .storeBatch(
@@ -135,8 +134,7 @@ import Testing
     }
 
     @Test func `counts from memory equal those from SQL, and are not used for an older snapshot`() throws {
-        let test = try TestStore()
-        try test.raise(to: FeatureLevel.max)
+        let test = try TestStore.readable()
         for step in 0..<200 {
             let id = "m\(step * 7 % 23)"
             let namespace = "n\(step % 11)"
@@ -161,7 +159,7 @@ import Testing
     }
 
     @Test func `statistics count everything, largest first`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply([
             envelope(.store(storing("a", namespace: "n", tier: .long))), envelope(.store(storing("b", namespace: "n"))),
             envelope(.store(storing("c", namespace: "m", expiresAt: time(-5)))),
@@ -173,28 +171,28 @@ import Testing
         #expect(stats.byNamespace.map { "\($0.namespace)\($0.count)" } == ["a2", "n2", "m1"])
         #expect(stats.byTier.map { "\($0.tier.name)\($0.count)" } == ["mid4", "long1"])
         #expect(stats.databaseSizeBytes > 0)
-        let empty = try TestStore()
+        let empty = try TestStore.readable()
         let none = try empty.read { reader throws(StoreError) in try reader.stats(now: time(0)) }
         #expect(none.total == 0 && none.byTier.isEmpty && none.byNamespace.isEmpty)
     }
 
     @Test func `the integrity probe succeeds, and a reader sees a single snapshot`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.read { reader throws(StoreError) in try reader.integrityProbe() }
         try test.apply(.store(storing("a")))
         try test.store.read { reader throws(StoreError) in
             try reader.integrityProbe()
-            #expect(reader.appliedIndex == 1)
+            #expect(reader.appliedIndex == 2)
             do { try test.apply(.store(storing("b"))) } catch { Issue.record("\(error)") }
             #expect(try reader.count() == 1, "later commits are invisible")
         }
-        #expect(try test.read { reader throws(StoreError) in reader.appliedIndex } == 2)
+        #expect(try test.read { reader throws(StoreError) in reader.appliedIndex } == 3)
     }
 
     @Test func `readers share a small connection pool, and a failed read releases its connection`() async throws {
         var options = StoreOptions()
         options.readConnections = 2
-        let test = try TestStore(options: options)
+        let test = try TestStore.readable(options: options)
         try test.apply(.store(storing("a")))
         let store = test.store
         for _ in 0..<5 {

@@ -15,7 +15,7 @@ import Testing
         test = try TestStore()
         let index = test.store.applied().index + 1
         _ = try test.store.apply([
-            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: FeatureLevel.accessKeys), command: [1])
+            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
         ])
         var making = envelope(.key(.create(key, isGradual: true)))
         making.credential = Credential(.shared)

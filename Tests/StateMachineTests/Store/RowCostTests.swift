@@ -18,7 +18,7 @@ import struct RaftCore.SplitMix64
         // The rows that a test starts with must be in the full-text index, not in its tail.
         options.apply.textTailEntriesMax = 100
         test = try TestStore(options: options)
-        try test.raise(to: FeatureLevel.externalVectors)
+        try test.raise(to: FeatureLevel.max)
         while try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500))) != .counted(0) {}
     }
 

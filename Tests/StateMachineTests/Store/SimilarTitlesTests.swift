@@ -20,7 +20,7 @@ import struct RaftCore.SplitMix64
 
     /// Returns a store, which is too large for BM25 if `isLarge`.
     private static func store(isLarge: Bool) throws -> TestStore {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         guard isLarge else { return test }
         let fillers = (0...SmallStoreLookup.rowsMax).map { storing("f\($0)", namespace: "filler") }
         try test.apply(fillers.map { envelope(.store($0)) })
@@ -28,7 +28,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `a small store ranks as the full-text index does`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         var random = SplitMix64(seed: 1)
         for number in 0..<60 {
             let command = storing(
@@ -130,7 +130,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `an old title is found behind many newer rows, and a phrase only as written`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(.store(storing("old", title: "outage 2026-03-09")))
         try test.apply(.store(storing("swapped", title: "2026-09-03")))
         try test.apply((0..<1_100).map { envelope(.store(storing("n\($0)", title: "2026 note \($0 + 100)"))) })
@@ -147,7 +147,8 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `an installed snapshot replaces the lookups`() throws {
-        let (source, target) = (try TestStore(), try TestStore())
+        let source = try TestStore.readable()
+        let target = try TestStore.readable()
         try source.apply(.store(storing("a", title: "deploy day")))
         #expect(try target.store.loadSimilarTitles(Self.query("deploy")) == [])
         let snapshot = try source.store.prepareSnapshot()().get()

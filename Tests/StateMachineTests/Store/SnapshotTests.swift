@@ -42,7 +42,7 @@ import Testing
         try target.store.install(snapshotPath: path, index: snapshot.index, term: snapshot.term)
         #expect(target.store.applied() == pinned)
         #expect(try target.dump() == rows)
-        #expect(try target.search("word7") == ["a7"])
+        #expect(try target.indexedIDs(matching: "word7") == ["a7"])
         #expect(!FileManager.default.fileExists(atPath: path), "the file is consumed")
         try checkFullText(directory: target.directory.path)
 
@@ -85,7 +85,7 @@ import Testing
         let path = try SnapshotTests.receive(snapshot, at: target)
         try target.store.install(snapshotPath: path, index: 20, term: 1)
         #expect(try target.memory("old3") == nil)
-        #expect(try target.search("old").isEmpty)
+        #expect(try target.indexedIDs(matching: "old").isEmpty)
         #expect(try target.dump() == source.dump())
     }
 
@@ -152,14 +152,14 @@ import Testing
         let snapshot = try source.store.prepareSnapshot()().get()
         let path = try SnapshotTests.receive(snapshot, at: target)
         var seen: [Int] = []
-        try target.store.read { reader throws(StoreError) in
+        try target.store.readAtAnyLevel { reader throws(StoreError) in
             seen.append(try reader.count())
             try target.store.install(snapshotPath: path, index: 20, term: 1)
             seen.append(try reader.count())
             #expect(try reader.memory(id: "old1") != nil)
         }
         #expect(seen == [5, 5])
-        #expect(try target.read { reader throws(StoreError) in try reader.count() } == 20)
+        #expect(try target.inspect { reader throws(StoreError) in try reader.count() } == 20)
         let names = try FileManager.default.contentsOfDirectory(atPath: target.directory.path)
         #expect(names.filter { $0.hasPrefix("generation-") } == ["generation-2"], "the old generation is gone")
     }
@@ -167,7 +167,7 @@ import Testing
     @Test func `a checkpoint covers what was applied, also while a reader holds an old state`() throws {
         let test = try SnapshotTests.filled(5)
         #expect(try test.store.checkpoint() == (5, 1))
-        try test.store.read { reader throws(StoreError) in
+        try test.store.readAtAnyLevel { reader throws(StoreError) in
             _ = try reader.count()
             do { try test.apply(.store(storing("more"))) } catch { Issue.record("\(error)") }
             #expect(try test.store.checkpoint() == (6, 1))
@@ -184,7 +184,7 @@ import Testing
         var lastSize = try PosixStoreFiles().size(path)
         for number in 0..<150 {
             try test.apply(.store(storing("a\(number)", content: String(repeating: "w\(number) ", count: 10_000))))
-            #expect(try test.read { reader throws(StoreError) in try reader.count() } == number + 1)
+            #expect(try test.inspect { reader throws(StoreError) in try reader.count() } == number + 1)
             let size = try PosixStoreFiles().size(path)
             if size > lastSize { moved += 1 }
             lastSize = size
@@ -217,6 +217,6 @@ import Testing
         test.store.close()
         #expect(throws: StoreError.self) { try test.store.apply([LogCommand(index: 2, term: 1, command: [])]) }
         #expect(throws: StoreError.self) { try test.store.checkpoint() }
-        #expect(throws: StoreError.self) { try test.read { reader throws(StoreError) in try reader.count() } }
+        #expect(throws: StoreError.self) { try test.inspect { reader throws(StoreError) in try reader.count() } }
     }
 }

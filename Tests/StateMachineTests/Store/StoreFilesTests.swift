@@ -15,7 +15,7 @@ import Testing
         var options = StoreOptions()
         options.walCheckpointBytes = Self.allowance
         options.pinnedWALBytesMax = 8 * Self.allowance
-        test = try TestStore(options: options)
+        test = try TestStore.readable(options: options)
     }
 
     private func write(_ number: Int) throws {
@@ -72,7 +72,7 @@ import Testing
         for number in 0..<100 { try write(number) }
         #expect(try walBytes() > 10 * Self.allowance)
         #expect(test.store.diskStatus().problem?.contains("has grown") == true)
-        #expect(try copy().get().index == 0)
+        #expect(try copy().get().index == 1)
         _ = try test.store.compactStep()
         #expect(try walBytes() <= 2 * Self.allowance && test.store.diskStatus().problem == nil)
     }
@@ -94,9 +94,9 @@ import Testing
             envelope(.store(storing("m\($0)", content: String(repeating: "a ", count: 900))), key: "k\($0)")
         }
         let error = #expect(throws: StoreError.self) { try test.apply(commands) }
-        #expect(error?.isDiskFull == true && test.store.applied().index == 1)
+        #expect(error?.isDiskFull == true && test.store.applied().index == 2)
         // The page limit belonged to the failed connection, which has been replaced.
-        _ = try test.store.apply(Array(test.log.dropFirst()))
+        _ = try test.store.apply(Array(test.log.dropFirst(2)))
         let other = try TestStore()
         _ = try other.store.apply(test.log)
         #expect(try other.dump() == test.dump() && test.store.problems() == [])
@@ -129,7 +129,6 @@ import Testing
     }
 
     @Test func `small commands that write many pages are split across transactions`() throws {
-        let level = LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
         var commands: [Command] = (0..<20).map {
             .store(storing("m\($0)", content: String(repeating: ".", count: 50_000)))
         }
@@ -137,7 +136,7 @@ import Testing
         let log = commands.enumerated().map {
             LogCommand(index: UInt64($0.offset + 2), term: 1, command: CommandCodec.encode(envelope($0.element)))
         }
-        _ = try test.store.apply([level] + log[..<20])
+        _ = try test.store.apply(Array(log[..<20]))
         #expect(try test.store.apply(Array(log[20...]), mayEndEarly: true).count == 6)
         #expect(test.store.applied().index == 27)
     }

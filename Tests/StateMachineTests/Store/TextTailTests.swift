@@ -23,7 +23,7 @@ import struct RaftCore.SplitMix64
     }
 
     private func count(_ table: String, in test: TestStore) throws -> Int64 {
-        try test.read { (reader) throws(StoreError) in try reader.database.integer("SELECT count(*) FROM \(table)") }
+        try test.inspect { (reader) throws(StoreError) in try reader.database.integer("SELECT count(*) FROM \(table)") }
     }
 
     private func found(_ text: String, _ reader: StoreReader) throws(StoreError) -> [String] {
@@ -131,7 +131,7 @@ import struct RaftCore.SplitMix64
         #expect(try count("memories_fts_docsize", in: test) == 13 && count("memories_fts_tail", in: test) == 0)
     }
 
-    @Test func `a store that an older build may open has a complete index`() throws {
+    @Test func `a store has a complete index until it has a journal`() throws {
         let test = try Self.store(level: FeatureLevel.records)
         try test.apply(.store(storing("old", content: "lantern")))
         #expect(try count("memories_fts('lantern')", in: test) == 1)

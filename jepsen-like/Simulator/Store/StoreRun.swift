@@ -126,7 +126,7 @@ public final class StoreRun: @unchecked Sendable {
         guard let store = (cluster.machine(node) as? LedgerMachine)?.machine.store else { return }
         if store.hasOpenTransaction { ledger.count(.readsOfOpenTransactions) }
         do throws(StoreError) {
-            let seen = try store.read { $0.appliedIndex }
+            let seen = try store.readAtAnyLevel { $0.appliedIndex }
             if seen < answered.rawValue {
                 ledger.recordFinding("\(node) answered \(answered), and then a read saw only \(seen)")
             }

@@ -147,7 +147,7 @@ public struct BackupRestore: Sendable {
     /// Verifies the restored store against the manifest. The manifest's digests come from the live database, so a match
     /// also proves that the backup is complete.
     private static func compare(_ store: MemoryStore, _ manifest: BackupManifest) throws {
-        let found = try store.read { reader throws(StoreError) in try reader.tableDigests() }
+        let found = try store.readAtAnyLevel { reader throws(StoreError) in try reader.tableDigests() }
             .map(BackupManifest.Table.init)
         let differing = Set(found).symmetricDifference(manifest.tables).map(\.name)
         if let table = differing.min() {

@@ -143,7 +143,7 @@ public struct DirectoryRestore {
 
     static func summary(of store: MemoryStore) throws(StoreError) -> Summary {
         let now = Timestamp.text(nanoseconds: Int64(Date().timeIntervalSince1970 * 1_000_000_000))
-        return try store.read { reader throws(StoreError) in
+        return try store.readAtAnyLevel { reader throws(StoreError) in
             let all = try reader.count()
             let live = try reader.namespaceCounts(now: now).reduce(0) { $0 + $1.count }
             return (all: all, expired: all - live, peers: try reader.peers().map(\.address))

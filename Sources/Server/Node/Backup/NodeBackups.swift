@@ -108,8 +108,8 @@ final class NodeBackups: BackupSource {
     }
 
     /// A new or restored cluster gets its identity a moment after it begins to serve, and a backup without one is
-    /// neither uploaded nor ever removed by `--keep`. The wait is limited, because a cluster with a low feature level
-    /// has no identity.
+    /// neither uploaded nor ever removed by `--keep`. The wait is limited, because a cluster without a leader
+    /// gets no identity.
     private func waitForClusterIdentity() async throws(StoreError) {
         let deadline = ContinuousClock.now + Self.identityWait
         while try Self.configuration(of: store.applied()).identity == 0, ContinuousClock.now < deadline {
@@ -126,11 +126,9 @@ final class NodeBackups: BackupSource {
 
     /// Pins the current state. Must run on the apply queue, so that no entry is applied between these steps.
     private func pin(for client: (any WaitingClient)?) throws(StoreError) -> BackupHandles? {
-        // `readIfIdle` fails while a write transaction is open, which is nearly always the case under steady writes.
+        // Pinning fails while a write transaction is open, which is nearly always the case under steady writes.
         if store.hasOpenTransaction { try store.endTransaction() }
-        guard case let reader?? = try store.readIfIdle({ reader throws(StoreError) in try reader.pin() }) else {
-            return nil
-        }
+        guard let reader = try store.pinAtAnyLevelIfIdle() else { return nil }
         return BackupHandles(
             applied: store.applied(), reader: reader,
             copy: try store.prepareSnapshot(isClean: true) { client?.hasLeft == true })

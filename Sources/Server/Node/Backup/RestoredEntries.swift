@@ -6,7 +6,7 @@ import RaftAdapter
 extension MemoryMachine {
     /// The old cluster may have granted its leases to others after the backup, so their tokens must not be valid again.
     func endLeases() throws {
-        guard try store.read({ reader throws(StoreError) in try reader.usesLeases() }) else { return }
+        guard try store.readAtAnyLevel({ reader throws(StoreError) in try reader.usesLeases() }) else { return }
         try append(.endLeases(EndLeasesCommand()))
     }
 
@@ -15,7 +15,8 @@ extension MemoryMachine {
         guard let command else { return }
         if store.fleet() != nil { return try append(.fleet(.detach(command))) }
         guard command == .rehearsal else { return }
-        for subscription in try store.read({ reader throws(StoreError) in try reader.subscriptions(owner: nil) }) {
+        for subscription in try store.readAtAnyLevel({ reader throws(StoreError) in try reader.subscriptions(owner: nil)
+        }) {
             try append(.unsubscribe(UnsubscribeCommand(id: subscription.id)))
         }
     }

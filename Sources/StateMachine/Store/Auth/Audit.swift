@@ -31,7 +31,6 @@ extension StoreReader {
     /// Returns the audit log entries that match the query and that this reader may see.
     public func audit(_ query: AuditQuery) throws(StoreError) -> AuditPage {
         var page = AuditPage()
-        guard database.has(.changeStream) else { return page }
         page.trimmedIndex = Change.index(
             ofNumber: try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)"))
         var parts = QueryParts()
@@ -42,18 +41,15 @@ extension StoreReader {
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
         let wanted = NamespaceSet(subtree: query.namespace)
-        if let wanted, database.has(.history) {
+        if let wanted {
             parts.require(
                 "(\(wanted.condition(on: "+namespace")) OR \(wanted.condition(on: "+other_namespace")))",
                 with: (wanted.bounds + wanted.bounds).map { .text($0) })
         }
-        let credentialSQL =
-            database.has(.accessKeys)
-            ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.sequenceBits))" : "NULL"
         let statement = try database.statement(
             """
             SELECT \(database.changeColumns(before: "CASE WHEN detail = '\(Change.renamed)' THEN before END")),
-                \(credentialSQL)
+                (SELECT credential FROM askers WHERE entry_index = number >> \(Change.sequenceBits))
             FROM changes \(parts.whereClause) ORDER BY number DESC
             """)
         defer { statement.reset() }

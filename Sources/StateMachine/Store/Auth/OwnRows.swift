@@ -42,8 +42,8 @@ extension StoreReader {
         var lengths: [Int] = []
         var cached: [TokenSequence?] = []
         for (offset, row) in sample.enumerated() where row <= allocatedRowCount {
-            var length = segmenter == nil ? try textLength(of: row) : snapshot?[row]?.length
-            if length == nil, segmenter != nil {
+            var length = snapshot?[row]?.length
+            if length == nil {
                 if cached.isEmpty { cached = cachedTexts(of: sample) }
                 length = try hashedText(of: row, cached: cached[offset], in: snapshot)?.length
             }

@@ -3,19 +3,16 @@
 extension StoreReader {
     /// Returns the signer with this name, even if it is revoked.
     public func signer(named name: String) throws(StoreError) -> Signer? {
-        database.has(.accessKeys) ? try Signer.named(name, in: database) : nil
+        try Signer.named(name, in: database)
     }
 
     /// Returns all signers, including revoked ones, ordered by name.
     public func signers() throws(StoreError) -> [Signer] {
-        guard database.has(.accessKeys) else { return [] }
-        return try database.rows("SELECT name, public_key, revoked FROM signers ORDER BY name", []) { Signer($0) }
+        try database.rows("SELECT name, public_key, revoked FROM signers ORDER BY name", []) { Signer($0) }
     }
 
     func withSignatures(_ links: [Link]) throws(StoreError) -> [Link] {
-        guard database.has(.accessKeys), !links.isEmpty,
-            try database.integer("SELECT EXISTS (SELECT 1 FROM link_signatures)") == 1
-        else {
+        guard !links.isEmpty, try database.integer("SELECT EXISTS (SELECT 1 FROM link_signatures)") == 1 else {
             return links
         }
         let sql = """

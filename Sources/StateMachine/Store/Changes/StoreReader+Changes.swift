@@ -25,7 +25,6 @@ extension StoreReader {
     public func changes(
         after number: Int64, limit: Int, onlyAnnounced: Bool = false, includesRecords: Bool = false
     ) throws(StoreError) -> ChangePage {
-        guard database.has(.changeStream) else { return ChangePage(changes: [], end: number, last: 0) }
         let removed = try database.integer("SELECT \(database.streamStartSQL(includingRecords: includesRecords))")
         let last = try database.lastChangeNumber()
         let start = max(number, removed)
@@ -45,7 +44,6 @@ extension StoreReader {
     /// Returns the sync clocks (the newest `updated_at` that each sender is known to have) recorded under a receiver's
     /// name. For the shared empty name, only the sender's own clock is returned.
     public func clock(receiver: String, sender: String) throws(StoreError) -> [PushReport.ClockEntry] {
-        guard database.has(.changeStream) else { return [] }
         let sql = "SELECT sender, seen FROM clocks WHERE receiver = ?1 AND (?1 <> '' OR sender = ?2) ORDER BY sender"
         return try database.rows(sql, [.text(receiver), .text(sender)]) {
             PushReport.ClockEntry(sender: $0.text(0), seen: $0.text(1))
@@ -60,7 +58,6 @@ extension StoreReader {
 
     /// Returns the dead letters of a peer or subscription, newest first.
     public func deadLetters(of address: String, limit: Int) throws(StoreError) -> [DeadLetter] {
-        guard database.has(.changeStream) else { return [] }
         let sql = "SELECT change, kind, id, reason FROM parked WHERE address = ?1 ORDER BY change DESC LIMIT ?2"
         return try database.rows(sql, [.text(address), .integer(StoreReader.limit(limit))]) {
             DeadLetter(change: $0.int64(0), kind: $0.text(1), id: $0.text(2), reason: $0.text(3))
@@ -69,7 +66,6 @@ extension StoreReader {
 
     /// Ids of memories that were archived after a change.
     public func archivedIDs(afterChange number: Int64) throws(StoreError) -> Set<String> {
-        guard database.has(.changeStream) else { return [] }
         let sql = "SELECT DISTINCT id FROM changes WHERE number > ?1 AND kind = ?2"
         let values: [Value] = [.integer(number), .integer(Int64(ChangeKind.archived.rawValue))]
         return Set(try database.rows(sql, values) { $0.text(0) })
@@ -80,7 +76,6 @@ extension StoreReader {
     public func deadLetteredChanges(
         of address: String, after number: Int64 = -1, limit: Int
     ) throws(StoreError) -> [Change] {
-        guard database.has(.changeStream) else { return [] }
         let letters = try database.rows(
             "SELECT change, kind, id FROM parked WHERE address = ?1 AND change > ?2 ORDER BY change LIMIT ?3",
             [.text(address), .integer(number), .count(limit)]
@@ -139,7 +134,6 @@ extension StoreReader {
     public func tombstones(
         after number: Int64, id: String = "", limit: Int
     ) throws(StoreError) -> [(id: String, number: Int64)] {
-        guard database.has(.changeStream) else { return [] }
         let sql = """
             SELECT id, number FROM tombstones WHERE number > ?1 OR (number = ?1 AND ?3 <> '' AND id > ?3)
             ORDER BY number, id LIMIT ?2

@@ -104,7 +104,6 @@ extension StoreReader {
 
     /// Counts the changes after a change number, such as those not yet pushed to a peer.
     public func changeCount(after number: Int64) throws(StoreError) -> Int {
-        guard database.has(.changeStream) else { return 0 }
         let sql = "SELECT count(*) FROM changes WHERE number > ?1 AND NOT \(Change.isOfRecordSQL)"
         return Int(try rows(sql, [.integer(number)]).first ?? 0)
     }

@@ -4,7 +4,6 @@ extension StoreReader {
     /// Returns the peer's rows that would change this store, or that show that the peer needs a correction.
     /// - Parameter now: the reader's current time as RFC 3339 text.
     public func rowsToMerge(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
-        guard database.has(.changeStream) else { return memories }
         let planner = MergePlanner(database: database, now: now)
         var relevant: [Memory] = []
         for incoming in memories {
@@ -28,16 +27,14 @@ extension StoreReader {
 
     /// Returns the ids under which peers have stored this memory.
     public func otherIDs(of id: String) throws(StoreError) -> [String] {
-        guard database.has(.changeStream) else { return [] }
-        return try database.rows("SELECT id FROM other_ids WHERE memory_id = ?1 ORDER BY id", [.text(id)]) {
+        try database.rows("SELECT id FROM other_ids WHERE memory_id = ?1 ORDER BY id", [.text(id)]) {
             $0.text(0)
         }
     }
 
     /// Returns the names of the stores that have pushed memories to this one.
     public func senders() throws(StoreError) -> [String] {
-        guard database.has(.changeStream) else { return [] }
-        return try database.rows("SELECT DISTINCT sender FROM clocks ORDER BY 1", []) { $0.text(0) }
+        try database.rows("SELECT DISTINCT sender FROM clocks ORDER BY 1", []) { $0.text(0) }
     }
 
     /// Returns the time at which a memory was archived, or that of its last write if that is later.
@@ -53,9 +50,8 @@ extension StoreReader {
         try database.presenceTime(of: id).map { PresenceTime(id: id, nanoseconds: $0) }
     }
 
-    /// Returns when the standard of a namespace was last set or cleared, or nil below feature level 14.
-    public func standardTime(of namespace: String, ifUnknown fallback: Int64) throws(StoreError) -> PresenceTime? {
-        guard database.has(.laterStandardWins) else { return nil }
+    /// Returns when the standard of a namespace was last set or cleared.
+    public func standardTime(of namespace: String, ifUnknown fallback: Int64) throws(StoreError) -> PresenceTime {
         let time = try database.standardTime(of: namespace)
         return PresenceTime(id: PresenceTime.id(ofStandard: namespace), nanoseconds: time ?? fallback)
     }

@@ -4,16 +4,14 @@ extension StoreReader {
     /// Returns the last delivered change number by subscription id. A subscription without an entry has received
     /// nothing yet.
     public func cursors() throws(StoreError) -> [String: Int64] {
-        guard database.has(.changeStream) else { return [:] }
         let found = try database.rows("SELECT subscription_id, told FROM cursors", []) { ($0.text(0), $0.int64(1)) }
         return Dictionary(found, uniquingKeysWith: { _, last in last })
     }
 
     /// Returns the dead-lettered events that are scheduled for a retry, by subscription id, oldest first.
     public func webhookEventsToRetry(limit: Int) throws(StoreError) -> [String: [Change]] {
-        guard database.has(.changeStream) else { return [:] }
         let sql = """
-            SELECT c.number, c.at, c.agent_id, c.id, c.other, p.address, \(database.has(.fleet) ? "c.version" : "NULL")
+            SELECT c.number, c.at, c.agent_id, c.id, c.other, p.address, c.version
             FROM parked p JOIN changes c ON c.number = p.change
             WHERE p.again = 1 ORDER BY p.address, c.number LIMIT ?1
             """

@@ -5,7 +5,7 @@
 // with the stream.
 
 extension StoreReader {
-    /// Returns the page after the query's position. It needs feature level 11.
+    /// Returns the page after the query's position.
     public func feed(_ query: FeedQuery, cluster: UInt64, nowNanoseconds: Int64) throws(StoreError) -> FeedPage {
         let withheld = try subtreeRules().filter { !$0.allows(region: query.region) }
         let reachHash = reachHash(without: withheld)

@@ -103,8 +103,7 @@ extension StoreReader {
     /// Returns the model that the cluster has chosen, or else that of its newest vector. A node's own model is not
     /// used, because all nodes must give the same answer, also while they are loading it.
     public func feedModel() throws(StoreError) -> String? {
-        guard database.has(.externalVectors) else { return nil }
-        return try database.row(
+        try database.row(
             """
             SELECT coalesce(
                 (SELECT current FROM model_choice),

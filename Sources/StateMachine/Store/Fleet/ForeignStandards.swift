@@ -47,7 +47,7 @@ extension StoreReader {
         guard let (id, parent) = try standardRow(namespace) else { return nil }
         var binding = StoredStandard(memoryID: id, parent: parent, isParentNamed: false)
         if withMemory { binding.memory = try memory(id: id) }
-        if let parent, database.has(.mergeAndAuthFixes) {
+        if let parent {
             binding.isParentNamed = try !rows(Table.namedParents.existsSQL, [.text(namespace), .text(parent)]).isEmpty
         }
         return binding

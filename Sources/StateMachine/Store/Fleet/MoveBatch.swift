@@ -20,8 +20,6 @@ public struct MoveBatch: Sendable {
     /// What keeps the subtree from moving.
     public private(set) var problems: [String] = []
     public var count: Int { items.count }
-    /// Whether the batch has items that a target takes only from feature level 13 on.
-    public var hasRemovedIDs: Bool { items.last?.item.key.kind.isRemovedID == true }
     private let move: UInt64
     private let counters: MoveCounters
     /// Whether the source has erased anything since the move began.

@@ -72,7 +72,7 @@ extension Database {
 
     /// The request for a revert has its memory's text, so a purge or erasure must find both on one shard.
     private func problems(ofRevertsAt key: ItemKey, in scope: MoveScope) throws(StoreError) -> [String] {
-        guard has(.historyFixes), key.kind == .request || key.kind.isOfMemory else { return [] }
+        guard key.kind == .request || key.kind.isOfMemory else { return [] }
         let column = key.kind == .request ? "id" : "stored_id"
         let requests = try rows(
             "SELECT id, namespace, stored_id FROM pending WHERE \(column) = ?1 AND stored_id IS NOT NULL ORDER BY number",

@@ -56,9 +56,8 @@ extension StoreReader {
 
     /// This shard's requests that still have a text of a memory, under its id or one of these titles.
     public func requestIDs(storing id: String, or titles: [FormerTitle] = []) throws(StoreError) -> [String] {
-        let stored = database.has(.historyFixes) ? "stored_id" : "json_extract(payload, '$.id')"
         let named = try database.rows(
-            "SELECT id, namespace FROM pending WHERE title <> ?2 AND \(stored) = ?1",
+            "SELECT id, namespace FROM pending WHERE title <> ?2 AND stored_id = ?1",
             [.text(id), .text(PendingRow.removedText)]
         ) { fleet?.owns($0.text(1)) == false ? nil : $0.text(0) }
         return Set(try named.compactMap { $0 } + database.requestIDs(under: titles)).sorted()

@@ -71,25 +71,6 @@ struct MatchedRow {
         return bytes
     }
 
-    func tokens(of text: String) throws(FullTextError) -> [PhraseCounts.Token] {
-        var text = text
-        var tokens: [PhraseCounts.Token] = []
-        let code = withUnsafeMutablePointer(to: &tokens) { tokens in
-            text.withUTF8 { bytes in
-                bytes.withMemoryRebound(to: CChar.self) { bytes in
-                    interface.pointee.xTokenize(row, bytes.baseAddress, Int32(clamping: bytes.count), tokens) {
-                        tokens, _, token, length, _, _ in
-                        tokens?.assumingMemoryBound(to: [PhraseCounts.Token].self).pointee.append(
-                            PhraseCounts.Token(MatchedRow.bytes(token, length)))
-                        return SQLITE_OK
-                    }
-                }
-            }
-        }
-        try check(code)
-        return tokens
-    }
-
     private static func bytes(_ token: UnsafePointer<CChar>?, _ length: Int32) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: token, count: Int(length))
     }

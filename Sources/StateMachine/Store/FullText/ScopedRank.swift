@@ -49,11 +49,9 @@ extension StoreReader {
     /// Collects the statistics of a query over the rows that the key may read. It scans the postings of every phrase.
     func scopedRank(for query: PhraseQuery) throws(StoreError) -> ScopedRank {
         let own = try ownRows()
-        var counts = try query.groups.map { (group) throws(StoreError) in
+        let counts = try query.groups.map { (group) throws(StoreError) in
             try matchCount(of: group, where: own?.contains)
         }
-        // A query for the old index may have phrases without tokens, which FTS5 leaves out of an AND.
-        if segmenter == nil, query.join == .all { counts.removeAll { $0 == 0 } }
         let all = try textTotals()
         return ScopedRank(
             rowCount: own?.count ?? all.rows, averageLength: own?.averageLength ?? all.averageLength,

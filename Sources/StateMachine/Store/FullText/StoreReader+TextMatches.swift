@@ -43,7 +43,7 @@ extension StoreReader {
     }
 
     private func postingLists(of query: PhraseQuery) throws(StoreError) -> [[PostingList]]? {
-        guard let segmenter, query.join == .any, try fitsInCaches() else { return nil }
+        guard query.join == .any, try fitsInCaches() else { return nil }
         var words: [(group: Int, text: String, token: Int)] = []
         var rowsLeft = Bounds.walk
         for (group, forms) in query.groups.enumerated() {
@@ -74,7 +74,7 @@ extension StoreReader {
     func matchCount(
         of phrases: [String], where passes: ((Int64) -> Bool)? = nil, limit: Int = .max
     ) throws(StoreError) -> Int {
-        guard passes == nil, limit == .max, let segmenter else {
+        guard passes == nil, limit == .max else {
             return try snapshotCount(of: phrases, where: passes, limit: limit)
         }
         let hashed = phrases.compactMap { TokenSequence.phrase($0, segmenter) }
@@ -88,9 +88,7 @@ extension StoreReader {
     /// - Returns: nil if the edits of those entries are not in memory.
     func countingEntries(through last: UInt64) -> StoreReader? {
         guard last > appliedIndex else { return self }
-        guard segmenter != nil, let edits = index.statistics.edits(after: appliedIndex, through: last) else {
-            return nil
-        }
+        guard let edits = index.statistics.edits(after: appliedIndex, through: last) else { return nil }
         var reader = self
         reader.uncommittedEdits = edits
         return reader
@@ -145,8 +143,7 @@ extension StoreReader {
 
     /// Returns the totals of all rows, including expired ones.
     func textTotals() throws(StoreError) -> TextTotals {
-        guard segmenter != nil else { return try snapshotTotals() }
-        return try index.statistics.totals(at: statisticsIndex) { () throws(StoreError) in
+        try index.statistics.totals(at: statisticsIndex) { () throws(StoreError) in
             uncommittedEdits.adjusting(try snapshotTotals())
         }
     }

@@ -12,8 +12,7 @@ extension StoreReader {
     /// If reads scan rows, the texts of small namespaces are cached too. Fetching them later would read a page per row.
     /// - Returns: whether another step can follow.
     fileprivate func loadMoreTexts() throws(StoreError) -> Bool {
-        guard let segmenter else { return false }
-        return try index.statistics.loadStep(at: appliedIndex) { (loaded) throws(StoreError) in
+        try index.statistics.loadStep(at: appliedIndex) { (loaded) throws(StoreError) in
             let rows = try database.statement(
                 "SELECT title, content, tags, row FROM memories WHERE row > ?1 ORDER BY row")
             defer { rows.reset() }

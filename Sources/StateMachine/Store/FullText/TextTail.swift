@@ -38,7 +38,6 @@ final class TextTail {
     /// Returns the tail of the connection's open read transaction.
     /// - Parameter known: the tail of an earlier transaction of the connection, which must not be used again.
     static func read(_ database: Database, extending known: TextTail?) throws(StoreError) -> TextTail {
-        guard database.has(.externalVectors) else { return TextTail(firstIndex: nil) }
         let first = try database.row("SELECT log_index FROM memories_fts_tail WHERE entry = 1", []) { $0.int64(0) }
         let tail = known.flatMap { $0.firstIndex == first ? $0 : nil } ?? TextTail(firstIndex: first)
         guard first != nil else { return tail }

@@ -21,9 +21,8 @@ final class WordRank {
     private static let saturation = 1.2
     private static let lengthShare = 0.3
 
+    private let segmenter: TextSegmenter
     private var words: [Word] = []
-    /// The tokenizer of the current full-text index; nil for the old index, which tokenizes through FTS5.
-    private var segmenter: TextSegmenter?
     /// The average number of tokens per row.
     private var averageLength = 1.0
     /// The term frequency counter, created when the first text is read.
@@ -33,6 +32,9 @@ final class WordRank {
     /// The cost of reading texts so far, in bytes. It includes phrase comparisons, because every token of a text could
     /// start a long phrase.
     var readingCost: Int { bytesRead + (counts?.comparisons ?? 0) }
+
+    /// - Parameter segmenter: the tokenizer of the connection's full-text index.
+    init(_ segmenter: TextSegmenter) { self.segmenter = segmenter }
 
     /// Registers the function with a connection. This object must outlive every query that calls it.
     func register(_ handle: OpaquePointer) -> Int32 {
@@ -52,15 +54,11 @@ final class WordRank {
     }
 
     /// Makes `word_rank` score against `words` for statements that are stepped within `body`.
-    /// - Parameters:
-    ///   - segmenter: the tokenizer of the current full-text index; nil for the old index.
-    ///   - averageLength: the average number of tokens per row.
+    /// - Parameter averageLength: the average number of tokens per row.
     func with<Result>(
-        _ words: [Word], _ segmenter: TextSegmenter?, averageLength: Double,
-        _ body: () throws(StoreError) -> Result
+        _ words: [Word], averageLength: Double, _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         self.words = words
-        self.segmenter = segmenter
         self.averageLength = averageLength
         counts = nil
         bytesRead = 0
@@ -70,12 +68,12 @@ final class WordRank {
 
     /// Whether `rank(ofColumnsOf:)` can be used. That requires `word_rank` to have read one row, which initializes the
     /// counter.
-    var readsColumns: Bool { segmenter != nil && counts != nil }
+    var readsColumns: Bool { counts != nil }
 
     /// Computes the same score as `word_rank`, without the cursor that FTS5 would open and close for each row.
     /// - Parameter row: a statement whose current row has the columns title, content and tags.
     func rank(ofColumnsOf row: Statement) -> Double {
-        guard let segmenter, var counts = counts.take() else {
+        guard var counts = counts.take() else {
             preconditionFailure("`readsColumns` must be true before this call")
         }
         for column: Int32 in 0..<3 {
@@ -87,7 +85,7 @@ final class WordRank {
     }
 
     private func rankOfText(_ row: MatchedRow) throws(FullTextError) -> Double {
-        var counts = try takeCounts(row)
+        var counts = takeCounts()
         bytesRead += try row.read(into: &counts)
         return rank(keeping: &counts)
     }
@@ -100,7 +98,7 @@ final class WordRank {
         return sum
     }
 
-    private func takeCounts(_ row: MatchedRow) throws(FullTextError) -> PhraseCounts {
+    private func takeCounts() -> PhraseCounts {
         if let counts {
             // Drop this reference, so that the counter is mutated without a copy.
             self.counts = nil
@@ -109,15 +107,10 @@ final class WordRank {
         var counts = PhraseCounts(words: words.count)
         for (term, word) in words.enumerated() {
             for form in word.forms {
-                counts.look(for: try tokens(of: form, row), word: term)
+                counts.look(for: segmenter.words(of: form), word: term)
             }
         }
         return counts
-    }
-
-    private func tokens(of form: String, _ row: MatchedRow) throws(FullTextError) -> [PhraseCounts.Token] {
-        if let segmenter { return segmenter.words(of: form) }
-        return try row.tokens(of: form)
     }
 
     /// Scores a row of `length` tokens from the frequency of each term.

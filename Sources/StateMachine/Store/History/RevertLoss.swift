@@ -91,7 +91,7 @@ extension Database {
     fileprivate func overwrittenDeletion(
         of id: String, after earlier: UInt64, through version: UInt64
     ) throws(StoreError) -> (deletion: Change, last: Change)? {
-        guard has(.historyFixes), let last = try lastWrite(of: id, through: version) else { return nil }
+        guard let last = try lastWrite(of: id, through: version) else { return nil }
         let start = try firstChange(of: id, fromVersion: earlier + 1)
         let deletion = try row(
             """

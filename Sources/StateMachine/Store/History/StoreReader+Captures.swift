@@ -6,7 +6,6 @@ extension StoreReader {
     /// Returns the entries that are missing or outdated for the removed memories of a namespace, by memory id.
     public func removedCaptures(in namespace: String, at now: Int64) throws(StoreError) -> JSONObject {
         var entries = JSONObject()
-        guard database.has(.records) else { return entries }
         let ids = try database.rows(
             """
             SELECT DISTINCT id FROM changes WHERE namespace = ?1
@@ -37,7 +36,7 @@ extension StoreReader {
     public func captureEntry(
         of id: String, in namespace: String, removedAt: Int64, at now: Int64
     ) throws(StoreError) -> JSONValue? {
-        guard database.has(.records), namespace.hasSuffix("/conversations") else { return nil }
+        guard namespace.hasSuffix("/conversations") else { return nil }
         let part = try history(of: id, before: nil, limit: 1)?.versions.first?.memory
         if let part, !["mine-claude-code", "mine-codex"].contains(part.source) { return nil }
         let lastStore = try database.row(

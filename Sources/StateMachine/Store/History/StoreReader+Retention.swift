@@ -9,7 +9,6 @@ public struct OldestRetained: Hashable, Sendable {
 extension StoreReader {
     /// Returns the time of the latest change that is not after a given time, in nanoseconds.
     public func lastChangeTime(upTo nanoseconds: Int64) throws(StoreError) -> Int64? {
-        guard database.has(.changeStream) else { return nil }
         let sql = "SELECT at FROM changes WHERE at <= ?1 ORDER BY number DESC LIMIT 1"
         return try database.row(sql, [.integer(nanoseconds)]) { $0.int64(0) }
     }
@@ -20,7 +19,6 @@ extension StoreReader {
         oldest.outcomeNanoseconds = try database.row("SELECT logged_at FROM sessions ORDER BY number LIMIT 1", []) {
             $0.int64(0)
         }
-        guard database.has(.history) else { return oldest }
         oldest.changeNanoseconds = try database.row(
             "SELECT at FROM changes WHERE number > \(Table.streamStartSQL) ORDER BY number LIMIT 1", []
         ) { $0.int64(0) }
@@ -32,14 +30,11 @@ extension StoreReader {
 
     /// Returns the cluster's limits on history.
     public func retention() throws(StoreError) -> Retention {
-        var limits = try RetentionState(database).limits
-        if !database.has(.historyFixes) { limits.chosenTextBytes = Retention.unlimitedBytes }
-        return limits
+        try RetentionState(database).limits
     }
 
     /// Whether a `TrimHistoryCommand` has work to do at this time.
     public func hasExpiredHistory(atNanoseconds now: Int64) throws(StoreError) -> Bool {
-        guard database.has(.history) else { return false }
         let state = try RetentionState(database)
         if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
             return true

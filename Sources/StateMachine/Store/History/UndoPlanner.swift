@@ -63,7 +63,7 @@ struct UndoPlanner {
     /// Whether a change of a link or alias shares the result of a memory's step, and so needs no mention of its own.
     mutating func covers(_ change: Change) throws(StoreError) -> Bool {
         guard [.linked, .unlinked, .invalidated, .aliased].contains(change.kind) else { return false }
-        if change.origin == Change.cascade { return context.meta.has(.historyFixes) }
+        if change.origin == Change.cascade { return true }
         if try step(for: change.id)?.action == .delete { return true }
         guard change.kind != .aliased, let target = change.other else { return false }
         let key = LinkKey(sourceID: change.id, targetID: target, relation: change.detail ?? "")

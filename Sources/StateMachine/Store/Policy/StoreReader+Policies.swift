@@ -4,7 +4,7 @@ extension StoreReader {
     /// Returns the policies of the subtrees around a namespace, innermost first: those of standards, then those of
     /// rules. A key that may read the namespace sees them all, because they apply to its work.
     public func subtreePolicies(over namespace: String) throws(StoreError) -> [BoundPolicy] {
-        guard database.has(.history), canRead(namespace) else { return [] }
+        guard canRead(namespace) else { return [] }
         var found: [BoundPolicy] = []
         for name in NamespacePath.subtrees(around: storedSpelling(namespace)) {
             // A standard binds only the namespaces of its own shard.
@@ -13,7 +13,6 @@ extension StoreReader {
             else { continue }
             found.append(policy)
         }
-        guard database.has(.fleet) else { return found }
         for prefix in SubtreeRule.prefixes(around: namespace) {
             let body = try database.row("SELECT body FROM subtree_rules WHERE prefix = ?1", [.text(prefix)]) {
                 $0.blob(0)

@@ -62,10 +62,6 @@ extension StoreReader {
         guard change.kind != .movedIn, change.kind != .movedOut, change.kind != .recalled, change.kind != .handover
         else { return nil }
         var seen = change
-        if !database.has(.history) {
-            try database.locate(&seen)
-            if change.kind.isOfMemory { seen.place = change.other.map { .init(namespace: $0, scope: seen.scope) } }
-        }
         guard visibilityScope.isRestricted else { return seen }
         if let before = seen.before, !canSee(before) { seen.before = nil }
         if !canSee(seen.otherPlace) { seen.otherPlace = nil }

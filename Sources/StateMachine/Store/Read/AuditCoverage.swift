@@ -17,7 +17,6 @@ public struct AuditCoverage {
 
     public init(_ reader: StoreReader) throws(StoreError) {
         self.reader = reader
-        guard reader.database.has(.history) else { return }
         streamStart = try timeOfFirstChange()
         removalsStart = try TrimmedRemovals.memories.time(in: reader.database)
         recordsStart = try min(streamStart, TrimmedRemovals.records.time(in: reader.database))

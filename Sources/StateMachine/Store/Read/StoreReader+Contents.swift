@@ -28,11 +28,9 @@ extension StoreReader {
                 sizes[kind.value, default: 0] += table.bytes
             }
         }
-        if database.has(.changeStream) {
-            let history = try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
-            sizes["history"] = history
-            sizes["audit_log"]? -= history
-        }
+        let history = try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
+        sizes["history"] = history
+        sizes["audit_log"]? -= history
         sizes["other"] = try database.integer("PRAGMA page_count") * pageBytes - sizes.values.reduce(0, +)
         return sizes
     }

@@ -24,7 +24,6 @@ extension StoreReader {
     /// Returns the memories that a log entry has made current or outdated, among those that the reader can see.
     public func currentTextChange(atIndex index: UInt64, now: String) throws(StoreError) -> CurrentTextChange {
         var found = CurrentTextChange()
-        guard database.has(.history) else { return found }
         let changes = try database.rows(
             "SELECT \(database.changeColumns(before: "NULL")) FROM changes WHERE number BETWEEN ?1 AND ?2",
             [.integer(Change.number(index: index)), .integer(Change.lastNumber(atIndex: index))]
@@ -55,9 +54,9 @@ extension StoreReader {
     /// Returns the targets of a memory's `supersedes` links that have no end, whether they are live or archived.
     func supersededIDs(of id: String) throws(StoreError) -> [String] {
         let select = "WHERE source_id = ?1 AND relation = ?2 AND valid_until IS NULL"
-        let archived = database.has(.history) ? " UNION ALL SELECT target_id FROM archived_links \(select)" : ""
         return try database.rows(
-            "SELECT target_id FROM links \(select)" + archived, [.text(id), .text(SuccessorChains.relation)]
+            "SELECT target_id FROM links \(select) UNION ALL SELECT target_id FROM archived_links \(select)",
+            [.text(id), .text(SuccessorChains.relation)]
         ) { $0.text(0) }
     }
 

@@ -24,7 +24,7 @@ extension StoreReader {
         case .setRecordPassages(var body):
             body.items = try body.items.keeping { item throws(StoreError) in try hasRecordText(version: item.version) }
             return .setRecordPassages(body)
-        case .recordProgress(var body) where database.has(.history):
+        case .recordProgress(var body):
             for index in body.peers.indices {
                 body.peers[index].deadLetters = try body.peers[index].deadLetters.map(database.withoutErasedText)
             }

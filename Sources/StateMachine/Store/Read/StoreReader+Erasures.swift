@@ -1,9 +1,8 @@
-/// Reads erasures and the nodes' reports on them. Below feature level 9 there are none.
+/// Reads erasures and the nodes' reports on them.
 extension StoreReader {
     /// Returns the newest erasures at or before a log index, newest first.
     public func erasures(through index: UInt64 = .max, limit: Int) throws(StoreError) -> [Erasure] {
-        guard database.has(.history) else { return [] }
-        return try database.rows(
+        try database.rows(
             "SELECT entry_index, id, at FROM erasures WHERE entry_index <= ?1 ORDER BY entry_index DESC LIMIT ?2",
             [.integer(Int64(clamping: index)), .count(limit)]
         ) { Erasure(index: UInt64($0.int64(0)), id: $0.text(1), at: $0.text(2)) }
@@ -17,7 +16,6 @@ extension StoreReader {
 
     /// Whether a caller has erased something after this log index, or waits on another shard for a later move's scrub.
     public func hasRequestedErasure(after index: UInt64) throws(StoreError) -> Bool {
-        guard database.has(.history) else { return false }
         if try scrubReport(of: ReportScrubCommand.waitingShard).finished > index { return true }
         return try database.row(
             "SELECT 1 FROM erasures WHERE entry_index > ?1 AND id <> ?2",
@@ -48,14 +46,13 @@ extension StoreReader {
 
     /// Whether a memory or an approval request was deleted or erased at some time.
     public func isDeletedOrErased(_ id: String) throws(StoreError) -> Bool {
-        if database.has(.changeStream), try isDeleted(id) { return true }
-        guard database.has(.history) else { return false }
+        if try isDeleted(id) { return true }
         return try database.row("SELECT 1 FROM erasures WHERE id = ?1", [.text(id)]) { _ in true } ?? false
     }
 
     /// Whether the audit log shows that the memory was purged, and the archive does not have it again.
     public func isPurged(_ id: String) throws(StoreError) -> Bool {
-        guard database.has(.history), try !isArchived(id) else { return false }
+        guard try !isArchived(id) else { return false }
         let sql = "SELECT 1 FROM changes WHERE id = ?1 AND kind = \(ChangeKind.purged.rawValue)"
         return try database.row(sql, [.text(id)]) { _ in true } ?? false
     }
@@ -68,8 +65,7 @@ extension StoreReader {
 
     /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
     public func erasedOrRequestIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
-        guard database.has(.history) else { return [] }
-        return try database.rows(
+        try database.rows(
             """
             SELECT id FROM erasures WHERE id >= ?1 UNION SELECT id FROM pending WHERE id >= ?1
             ORDER BY id LIMIT \(Self.ambiguousIDsMax)
@@ -79,8 +75,7 @@ extension StoreReader {
 
     /// Returns a node's latest report, or an empty one if it has made none.
     public func scrubReport(of node: UInt64) throws(StoreError) -> ScrubReport {
-        guard database.has(.history) else { return ScrubReport() }
-        return try database.row(
+        try database.row(
             "SELECT finished, stage, set_aside FROM scrubs WHERE node = ?1", [.integer(Int64(bitPattern: node))]
         ) { row in
             ScrubReport(

@@ -101,21 +101,16 @@ extension StoreReader {
         lists["aliases"] = [visible(ExportSource(.aliases), ["entity_id"])] + orphanedAliasSources
         lists["pending"] = [pendingSource(now: now)]
         if withSubscriptions, !visibilityScope.isRestricted { lists["subscriptions"] = [subscriptionSource] }
-        var standards = ExportSource(.standards)
-        if database.has(.policyEnforcement) {
-            standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
-            lists["archived_links"]?.append(visible(ExportSource(.archivedLinks), ends))
-            lists["link_history"] = [visible(ExportSource(.linkHistory), ends)]
-            var expiries = visible(ExportSource(.explicitExpiries), ["memory_id"])
-            expiries.parts.require(
-                "expires_at > ? AND expires_at = (SELECT expires_at FROM memories WHERE \(QueryParts.hasID("memory_id")))",
-                .text(now))
-            lists["set_lives"] = [expiries]
-        }
-        if database.has(.accessKeys) {
-            lists["signers"] = [signerSource(for: agent)]
-            lists["link_signatures"] = [visible(linkSignatureSource, ends)]
-        }
+        lists["archived_links"]?.append(visible(ExportSource(.archivedLinks), ends))
+        lists["link_history"] = [visible(ExportSource(.linkHistory), ends)]
+        var expiries = visible(ExportSource(.explicitExpiries), ["memory_id"])
+        expiries.parts.require(
+            "expires_at > ? AND expires_at = (SELECT expires_at FROM memories WHERE \(QueryParts.hasID("memory_id")))",
+            .text(now))
+        lists["set_lives"] = [expiries]
+        lists["signers"] = [signerSource(for: agent)]
+        lists["link_signatures"] = [visible(linkSignatureSource, ends)]
+        var standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
         standards.parts.require("standards.namespace", within: namespaces)
         standards.form = { [form = standards.form] (statement, reader) throws(StoreError) in
             var object = try form(statement, reader)
@@ -157,7 +152,6 @@ extension StoreReader {
 
     /// Whether an export has an undecided `ActionVariant`, which earlier releases would take for a store or a deletion.
     public func hasWaitingVariants() throws(StoreError) -> Bool {
-        guard database.has(.historyFixes) else { return false }
         var parts = QueryParts()
         parts.require("status = ? AND \(ActionVariant.isInPayloadSQL)", .text(PendingRow.pending))
         parts.requireVisible(from: visibilityScope, in: .pending)

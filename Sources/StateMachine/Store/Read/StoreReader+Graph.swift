@@ -145,7 +145,6 @@ extension StoreReader {
     /// Returns the FROM expression for a memory's links, including their earlier validity intervals if it has any. Most
     /// memories have none.
     private func spans(from id: String) throws(StoreError) -> String {
-        guard database.has(.policyEnforcement) else { return "links" }
         let sql = "SELECT 1 FROM link_history WHERE source_id = ? LIMIT 1"
         guard try !rows(sql, [.text(id)]).isEmpty else { return "links" }
         return """

@@ -65,7 +65,6 @@ extension Database {
             body(single.int64(0), [VectorBytes.floats(single.bytes(1))])
             return true
         }
-        guard has(.embeddingModels) else { return }
         try scan("SELECT row, count, vectors FROM passages \(condition)", values) { several in
             let count = Int(min(several.int64(1), Int64(Passages.vectorsMax)))
             body(several.int64(0), VectorBytes.vectors(ofHalves: several.bytes(2), count: count))

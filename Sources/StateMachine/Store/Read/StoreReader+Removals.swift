@@ -34,7 +34,7 @@ extension StoreReader {
     /// Returns the removals in some namespaces. It reads their audit log, whose length is limited, and their archive.
     public func removals(in namespaces: Set<String>) throws(StoreError) -> Removals {
         var removals = Removals()
-        guard database.has(.history), !namespaces.isEmpty else { return removals }
+        guard !namespaces.isEmpty else { return removals }
         try database.scan(
             """
             SELECT namespace, title FROM changes INDEXED BY changes_id
@@ -74,9 +74,7 @@ extension StoreReader {
 
     /// Whether an import would store a version of the record that the store does not have.
     public func isNew(_ record: StoredRecord, under rule: ConflictRule, at now: Int64) throws(StoreError) -> Bool {
-        guard database.has(.records), let found = try database.recordRow(record.space, record.key, at: now),
-            found.isLive
-        else { return true }
+        guard let found = try database.recordRow(record.space, record.key, at: now), found.isLive else { return true }
         return switch rule {
         case .skip: false
         case .newer: record.updatedNanoseconds > found.record.updatedNanoseconds
@@ -87,8 +85,7 @@ extension StoreReader {
     /// Leaves out the erasures of spaces without changes, since the erasure of a namespace has some for every person.
     /// That tells nothing once changes of records have left the audit log.
     private func erasedSpaces() throws(StoreError) -> [ErasedSpaces] {
-        guard database.has(.records) else { return [] }
-        return try database.rows(
+        try database.rows(
             """
             SELECT root, time FROM (SELECT namespace AS root, max(at) AS time FROM changes WHERE id = ?1 GROUP BY 1)
             WHERE root = '' OR (SELECT number FROM record_changes_removed) > 0 OR EXISTS (

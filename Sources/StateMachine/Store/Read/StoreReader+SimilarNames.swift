@@ -36,7 +36,6 @@ extension StoreReader {
 
     /// Returns the spaces of records with a similar name, and the adapters' spaces that have the root's last part.
     public func spaces(resembling root: String) throws(StoreError) -> [RecordSpace] {
-        guard database.has(.records) else { return [] }
         let wanted = Self.folded(root)
         let own = NamespaceSet(subtree: root)
         let person = Self.person(of: root)
@@ -71,7 +70,6 @@ extension StoreReader {
     /// Returns the scopes of Pydantic AI's conversations that spell the root or its last part, with the adapter's root.
     /// All scopes share their spaces, so the scope is only in the keys of one space, which begin with it as JSON.
     public func conversationScopes(resembling root: String) throws(StoreError) -> [(root: RecordSpace, scope: String)] {
-        guard database.has(.records) else { return [] }
         let spellings = [Self.folded(root), Self.person(of: root)]
         let own = NamespaceSet(subtree: root)
         let suffix = [0] + RecordSpace(["scopes"]).path

@@ -26,8 +26,8 @@ public struct StoreReader {
     var agentID: String?
     /// The standards that other shards of a fleet own. See `including(_:)`.
     var foreignStandards: ForeignStandards?
-    /// The tokenizer of the full-text index; nil while the store still uses the old (unicode61) index.
-    let segmenter: TextSegmenter?
+    /// The tokenizer of the full-text index.
+    var segmenter: TextSegmenter { database.segmenter }
     let index: RecallIndex
     /// What the ranking must know about the other shards of a fleet, or nil. See `ranking(by:)`.
     var basis: RankingBasis?
@@ -56,7 +56,6 @@ public struct StoreReader {
         let saved = try published.row(in: database, at: meta.applied.index)
         self.fleet = saved.state
         self.versionOffset = saved.index > 0 ? try database.versionOffset() : 0
-        self.segmenter = meta.hasWordIndex ? database.segmenter : nil
         if let hidingFleet { database.ownership.fleet = hidingFleet }
     }
 
@@ -85,15 +84,14 @@ public struct StoreReader {
             let sql = "SELECT namespace FROM \(table.name) WHERE id = ?1 AND \(condition)"
             return try database.rows(sql, [.text(id)]) { $0.text(0) }
         }
-        let previousNamespaces = database.has(.mergeAndAuthFixes) ? try namespaces(in: .removedIDNamespaces) : []
+        let previousNamespaces = try namespaces(in: .removedIDNamespaces)
         if try (previousNamespaces + namespaces(in: .archive)).contains(where: canRead) { return true }
-        // A shard below feature level 13 hands over only the history of a removed memory.
+        // A move below feature level 13 handed over only the history of a removed memory.
         if fleet != nil, try namespaces(in: .changes, where: Change.isCopiedRemovalSQL).contains(where: canRead) {
             return true
         }
         // These tables do not record the memory's namespace, so they apply to every API key.
-        var tables: [Table] = database.has(.policyEnforcement) ? [.removedIDs] : []
-        if database.has(.changeStream), previousNamespaces.isEmpty { tables.append(.tombstones) }
+        let tables: [Table] = previousNamespaces.isEmpty ? [.removedIDs, .tombstones] : [.removedIDs]
         for table in tables where try !rows(table.existsSQL, [.text(id)]).isEmpty { return true }
         return false
     }
@@ -143,10 +141,9 @@ public struct StoreReader {
     /// same for commands.
     func storedSpelling(_ namespace: String) -> String { index.storedSpelling(namespace) }
 
-    /// Converts free text to a query for the store's current full-text index.
+    /// Converts free text to a query for the full-text index.
     func fullTextQuery(_ text: String, join: FullTextQuery.Join, isLoose: Bool = false) -> PhraseQuery {
-        guard let segmenter else { return FullTextQuery.make(text, join: join) }
-        return WordQuery.make(text, join: join, isLoose: isLoose, segmenter)
+        WordQuery.make(text, join: join, isLoose: isLoose, segmenter)
     }
 
     // MARK: helpers

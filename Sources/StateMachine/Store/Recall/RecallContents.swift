@@ -1,8 +1,8 @@
 import Glibc
 import VectorIndex
 
-/// Loads the recall index at startup: the metadata of all rows, and their vectors. Vectors come from the saved index
-/// file where it is up to date, and from the database otherwise.
+/// Loads the recall index of a readable store: the metadata of all rows, and their vectors. Vectors come from the saved
+/// index file where it is up to date, and from the database otherwise.
 ///
 /// The result must match the database regardless of the file's content. After a power failure, the file can be ahead of
 /// the database. Every vector is then compared.
@@ -10,6 +10,8 @@ struct RecallContents {
     var state = RecallIndex.State()
     /// A log message that says why the index file was not used.
     private(set) var warning: String?
+    /// False while the store is not readable.
+    private(set) var isLoaded = true
 
     /// A vector index that reflects the log up to `coveredIndex`.
     struct ExistingIndex {
@@ -33,11 +35,22 @@ struct RecallContents {
     /// pages.
     private static let examinedTokensMax: UInt32 = 500
 
+    /// Creates the contents for a store that is not readable yet. They only record which models to load later, and
+    /// leave their files alone.
+    init(awaiting models: [VectorModel]) throws(StoreError) {
+        isLoaded = false
+        for model in models {
+            var vectors = try ModelVectors(model, path: nil)
+            vectors.loadedRow = 0
+            state.models.append(vectors)
+        }
+    }
+
     init(_ database: Database, _ sources: [Source], appliedIndex: UInt64) throws(StoreError) {
         state.appliedIndex = appliedIndex
         state.labels.validFrom = appliedIndex
         let lengths = try Self.readLengths(database)
-        let isShort = { (row: Int64) in lengths.map { $0[row] ?? 0 <= Self.examinedTokensMax } ?? false }
+        let isShort = { (row: Int64) in lengths[row] ?? 0 <= Self.examinedTokensMax }
         try database.rowPredicate.with(isShort) { () throws(StoreError) in try readRows(database, lengths) }
         for source in sources {
             var kept = source.existing
@@ -64,7 +77,7 @@ struct RecallContents {
         }
     }
 
-    private mutating func readRows(_ database: Database, _ lengths: RowChunks<UInt32>?) throws(StoreError) {
+    private mutating func readRows(_ database: Database, _ lengths: RowChunks<UInt32>) throws(StoreError) {
         let accesses = try Self.readAccessCounts(database)
         let statement = try database.statement(
             """
@@ -96,7 +109,7 @@ struct RecallContents {
                 namespace = (name, state.directory.namespaces.add(name), RowLabels.labels(inNamespace: name))
                 namespaces[name] = namespace
             }
-            state.directory.write(row, attributes, namespace: namespace?.number, words: lengths?[row])
+            state.directory.write(row, attributes, namespace: namespace?.number, words: lengths[row])
             labels.removeAll(keepingCapacity: true)
             labels += namespace?.labels ?? []
             RowLabels.addOwnLabels(of: attributes, to: &labels)
@@ -107,7 +120,6 @@ struct RecallContents {
     /// Returns the access counts that override those in `memories`. One scan is cheaper than a lookup for each row.
     private static func readAccessCounts(_ database: Database) throws(StoreError) -> RowChunks<UInt32> {
         var counts = RowChunks<UInt32>()
-        guard database.has(.accessesAreSeparate) else { return counts }
         try database.scan(AccessCounts.overridesSQL, []) { row in
             counts.set(row.int64(0), UInt32(UInt16(clamping: row.int64(1))))
             return true
@@ -115,17 +127,14 @@ struct RecallContents {
         return counts
     }
 
-    /// Loads each row's token count. The counts of the old full-text index are skipped, because they become wrong when
-    /// that index is replaced.
-    private static func readLengths(_ database: Database) throws(StoreError) -> RowChunks<UInt32>? {
-        guard try Meta.read(database).hasWordIndex else { return nil }
+    /// Loads each row's token count.
+    private static func readLengths(_ database: Database) throws(StoreError) -> RowChunks<UInt32> {
         var lengths = RowChunks<UInt32>()
         let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
         defer { statement.reset() }
         while try statement.step() {
             lengths.set(statement.int64(0), UInt32(clamping: MatchedRow.length(ofSizes: statement.bytes(1))))
         }
-        guard database.has(.externalVectors) else { return lengths }
         for row in try database.rows("SELECT row FROM memories_fts_tail", [], { $0.int64(0) }) {
             lengths.set(row, .vacant)
         }
@@ -161,19 +170,14 @@ struct RecallContents {
                 if isDoubted || hasChanged || !found.vectors.has(row) { wanted.append(row) }
             }
         }
-        // This query names an SQL index, which the empty placeholder for an absent table does not have.
-        if !database.hasStandIn(for: .vectors) {
-            // That index does not record the model. If a model's vectors were dropped after `coveredIndex`, a row's
-            // remaining vector may belong to another model, so every row is reread.
-            try adopt(
-                database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
-                isDoubted: try ModelState(database).droppedIndex > coveredIndex)
-        }
-        if database.has(.embeddingModels) {
-            let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1 AND row > 0")
-            try all.bind(1, found.model.tag)
-            try adopt(all, isDoubted: false)
-        }
+        // This SQL index does not record the model. If a model's vectors were dropped after `coveredIndex`, a row's
+        // remaining vector may belong to another model, so every row is reread.
+        try adopt(
+            database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
+            isDoubted: try ModelState(database).droppedIndex > coveredIndex)
+        let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1 AND row > 0")
+        try all.bind(1, found.model.tag)
+        try adopt(all, isDoubted: false)
         for (slot, key) in found.vectors.index.keysBySlot() where !known.contains(slot) {
             found.unsavedCount += 1
             found.vectors.remove(PassageKey(key).row, from: PassageKey(key).passage)

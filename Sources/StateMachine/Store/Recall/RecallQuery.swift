@@ -75,8 +75,7 @@ public struct RecallQuery: Hashable, Sendable, Codable {
     public var late = LateVectors()
     /// Whether to return the best passage of each hit that is a long memory.
     public var wantsPassages = false
-    /// Whether a remembered fact comes with the later ones that may have replaced it. It is optional because shards of
-    /// earlier releases do not send it.
+    /// Whether a remembered fact comes with the later ones that may have replaced it.
     public var wantsLaterFacts: Bool?
     /// Whether `context` is a user's prompt and not a question, which changes how relevance is rated.
     public var isPrompt: Bool?

@@ -26,8 +26,8 @@ struct RecallTerms {
     /// Shorter words are not inflected.
     private static let inflectedLengthMin = 3
 
-    /// - Parameter segmenter: the tokenizer of the full-text index; nil for the old (unicode61) index.
-    init(_ context: String, _ segmenter: TextSegmenter? = nil) {
+    /// - Parameter segmenter: the tokenizer of the full-text index.
+    init(_ context: String, _ segmenter: TextSegmenter) {
         self.context = context
         var seen = Set<String>(minimumCapacity: 12)
         var names: Set<String> = []
@@ -40,7 +40,7 @@ struct RecallTerms {
             }
             startsSentence = written.last.map { $0 == "." || $0 == "?" || $0 == "!" || $0 == ":" } ?? true
             guard !word.isEmpty else { continue }
-            let segments = segmenter.map { RecallTerms.segments(of: word, $0) } ?? [word]
+            let segments = RecallTerms.segments(of: word, segmenter)
             // Text in a script without spaces yields one n-gram per character, so it gets a higher limit.
             let countMax = segments.count > 1 ? RecallTerms.ngramsMax : RecallTerms.termsMax
             for segment in segments where words.count < countMax && seen.insert(segment).inserted {
@@ -80,10 +80,10 @@ struct RecallTerms {
     ///   - countMax: further parts are ignored. A pasted table can be a single word with a hundred thousand parts.
     ///   - known: the words and forms already in the query. The new terms are added to it.
     static func parts(
-        of term: Term, countMax: Int, _ known: inout Set<String>, _ segmenter: TextSegmenter? = nil
+        of term: Term, countMax: Int, _ known: inout Set<String>, _ segmenter: TextSegmenter
     ) -> [Term] {
-        let words = segmenter.map { $0.words(of: term.word).map { String(decoding: $0, as: UTF8.self) } }
-        let parts = (words ?? split(term.word)).filter { part in
+        let words = segmenter.words(of: term.word).map { String(decoding: $0, as: UTF8.self) }
+        let parts = words.filter { part in
             // Skip single letters: the *t* of *mustn't* would match every *don't*.
             part.utf8.count > 1 && !stopWords.contains(part)
                 && !part.unicodeScalars.contains { $0.properties.generalCategory == .decimalNumber }

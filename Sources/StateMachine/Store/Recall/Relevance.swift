@@ -129,8 +129,8 @@ extension StoreReader {
         guard RowFilter(query, now: now, directory: view.directory).namespaceRows(view.directory) != 0 else {
             return []
         }
-        let terms = segmenter.map { RecallTerms(query.context, $0) }
-        let relevance = Relevance(of: query, terms: terms, database.segmenter)
+        let terms = RecallTerms(query.context, segmenter)
+        let relevance = Relevance(of: query, terms: terms, segmenter)
         let visibility = visibilityScope(from: query.asAgent)
         var chains = try SuccessorChains(database, visibility: visibility, now: now)
         var wide = query

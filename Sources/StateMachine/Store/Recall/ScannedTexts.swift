@@ -84,7 +84,6 @@ extension StoreReader {
     ///   - readAnyway: the number of these rows whose texts the caller would read after asking the index.
     /// - Returns: nil if the caller must ask the index.
     func scan(_ rows: [Int64], for terms: [CountedTerm], readAnyway: Int = 0) throws(StoreError) -> ScannedTexts? {
-        guard let segmenter else { return nil }
         let snapshot = snapshotRowCache
         let directory = snapshot?.directory ?? index.state.withLock { $0.directory }
         let cached = cachedTexts(of: rows)

@@ -90,7 +90,7 @@ extension StoreReader {
         // A restricted key's statistics come from all of its rows, so these must all be read.
         var reach = namespaces == nil ? wanted : RecallQuery(context: "")
         reach.namespaces = namespaces
-        guard segmenter != nil, let rows = fewRows(inReachOf: reach) else { return nil }
+        guard let rows = fewRows(inReachOf: reach) else { return nil }
         let terms = try match.groups.map { group throws(StoreError) in
             CountedTerm(forms: group, rows: try matchCount(of: group))
         }

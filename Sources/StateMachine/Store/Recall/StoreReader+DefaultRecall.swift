@@ -254,7 +254,7 @@ extension StoreReader {
         let scorer = connection.wordRank
         var best = BestRows(countMax: wanted)
         var left = max(wanted, Bounds.scored)
-        try scorer.with(words.map(\.ranked), segmenter, averageLength: try averageTextLength()) {
+        try scorer.with(words.map(\.ranked), averageLength: try averageTextLength()) {
             () throws(StoreError) in
             try eachCachedMatch(of: query, where: { view.directory.packed($0).map(filter.passes) ?? false }) {
                 (row, occurrences) throws(StoreError) in
@@ -280,7 +280,7 @@ extension StoreReader {
         }
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-        return try connection.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
+        return try connection.wordRank.with(words.map(\.ranked), averageLength: length) {
             () throws(StoreError) in
             var ranks: [Int64: Double] = [:]
             for row in rows where ranks[row] == nil && connection.wordRank.readingCost < Bounds.textBytes {

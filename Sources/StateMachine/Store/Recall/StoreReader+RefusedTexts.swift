@@ -6,14 +6,12 @@ extension StoreReader {
 
     /// Counts the texts that the model's endpoint refused.
     public func refusedCount(of model: String) throws(StoreError) -> Int {
-        guard database.has(.externalVectors) else { return 0 }
-        return try database.row("SELECT count(*) FROM \(Self.refusedSQL)", [.text(model)]) { Int($0.int64(0)) } ?? 0
+        try database.row("SELECT count(*) FROM \(Self.refusedSQL)", [.text(model)]) { Int($0.int64(0)) } ?? 0
     }
 
     /// Returns the `VectorRow` of up to `limit` texts that the model's endpoint refused.
     public func refusedRows(of model: String, limit: Int) throws(StoreError) -> [Int64] {
-        guard database.has(.externalVectors) else { return [] }
-        return try database.rows(
+        try database.rows(
             "SELECT row FROM \(Self.refusedSQL) ORDER BY row LIMIT ?2", [.text(model), .count(limit)]
         ) { $0.int64(0) }
     }

@@ -88,7 +88,7 @@ extension StoreReader {
         var vectors = [Int64: [[Float]]]()
         var first = [String]()
         var later = [String]()
-        var laterLeft = hasPassages && database.has(.embeddingModels) ? LateVectors.laterPassagesMax : 0
+        var laterLeft = hasPassages ? LateVectors.laterPassagesMax : 0
         for row in rows {
             // Use the text in this snapshot, which the result will show. A vector of the row's earlier text would be
             // wrong.
@@ -99,7 +99,7 @@ extension StoreReader {
             let brought = texts.prefix { late.vectors[$0] != nil }.compactMap { late.vectors[$0] }
             guard !brought.isEmpty else { continue }
             // Round to the stored precision, so that the score does not change once the row's vector has been stored.
-            vectors[row] = database.has(.embeddingModels) ? brought.map(VectorBytes.roundedToHalves) : brought
+            vectors[row] = brought.map(VectorBytes.roundedToHalves)
         }
         return (vectors, late.areFinal ? [] : (first + later).reversed())
     }

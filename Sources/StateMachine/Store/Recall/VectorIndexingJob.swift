@@ -98,8 +98,8 @@ final class VectorIndexingJob: @unchecked Sendable {
         var hasVerified = false
         while !signal.hasEnded {
             let seen = signal.count
-            if !hasVerified, mayVerify.load(ordering: .acquiring) {
-                for index in current.withLock({ $0 })?.vectorIndexes ?? [] { index.verifyVectors { signal.hasEnded } }
+            if !hasVerified, mayVerify.load(ordering: .acquiring), let recall = current.withLock({ $0 }) {
+                for index in recall.vectorIndexes { index.verifyVectors { signal.hasEnded } }
                 hasVerified = true
             }
             let isBusy = work()

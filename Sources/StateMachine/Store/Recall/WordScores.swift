@@ -34,7 +34,7 @@ extension RecallTerms {
     /// Returns the counted terms, followed by the parts of the compounds that occur nowhere.
     /// - Parameter count: counts several terms at once. It is called at most twice.
     func counted<Failure>(
-        _ segmenter: TextSegmenter?, by count: ([Term]) throws(Failure) -> [CountedTerm]
+        _ segmenter: TextSegmenter, by count: ([Term]) throws(Failure) -> [CountedTerm]
     ) throws(Failure) -> [CountedTerm] {
         var counted = try count(terms)
         // The only part of a word of ASCII letters is that word.

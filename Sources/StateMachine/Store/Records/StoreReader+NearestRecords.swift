@@ -78,7 +78,6 @@ extension StoreReader {
 
     /// Whether a space that this reader may see has rows with vectors.
     public func hasOwnVectors() throws(StoreError) -> Bool {
-        guard database.has(.externalVectors) else { return false }
         for range in try visibleRanges(of: RecordSelection(RecordSpace([]), isPrefix: true)) {
             let bounds: [Value] = [.blob(range.lower), .blob(range.upper)]
             if try !database.scan("SELECT 1 \(Self.codesInRangeSQL)", bounds, { _ in false }) { return true }

@@ -7,7 +7,6 @@ extension StoredRecord: SizedRow {
 extension StoreReader {
     /// Returns a cursor over the live records that this reader may see, or nil if there are none.
     public func exportedRecords(at now: Int64) throws(StoreError) -> RowCursor<StoredRecord>? {
-        guard database.has(.records) else { return nil }
         let ranges = RecordSelection(RecordSpace([]), isPrefix: true).ranges(within: namespaces)
         return try Self.cursor(over: ranges, after: 0, at: now).next(self, 0).rest
     }

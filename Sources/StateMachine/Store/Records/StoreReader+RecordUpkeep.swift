@@ -7,8 +7,7 @@ extension StoreReader {
     /// Whether a `CollectRecordsCommand` has work to do.
     /// - Parameter now: the current time, or nil to disregard expired records.
     public func hasRecordsToCollect(at now: Int64?) throws(StoreError) -> Bool {
-        guard database.has(.records) else { return false }
-        return try database.row(
+        try database.row(
             "SELECT 1 FROM record_sweeps UNION ALL SELECT 1 FROM records WHERE expires_at <= ?1",
             [.integer(fleet?.isMoving == true ? .min : now ?? .min)]
         ) { _ in true } ?? false
@@ -16,8 +15,7 @@ extension StoreReader {
 
     /// Returns the `VectorRow` of each record whose text has no vectors of the model, oldest first.
     public func recordRows(withoutVectorsOf model: String) throws(StoreError) -> [Int64] {
-        guard database.has(.records) else { return [] }
-        return try database.rows(
+        try database.rows(
             """
             SELECT version FROM record_texts
             WHERE NOT EXISTS (SELECT 1 FROM passages WHERE row = -version AND model = ?1) ORDER BY version

@@ -1,4 +1,4 @@
-/// Reads records by key, by range and by version. The store must have the tables of feature level 10.
+/// Reads records by key, by range and by version.
 extension StoreReader {
     /// A read by version looks at up to this many spaces to decide how to find its records.
     private static let countedSpacesMax = 1_024

@@ -27,7 +27,8 @@ private struct ReferenceRanking {
     func textScore(_ document: Document, _ query: [String]) -> Double? {
         var score = 0.0
         var matched = false
-        for word in query {
+        // A repeated word counts once.
+        for word in Set(query).sorted() {
             let holders = Double(documents.count { $0.words.contains(word) })
             let total = Double(documents.count)
             let idf = max(log((total - holders + 0.5) / (holders + 0.5)), 1e-6)
@@ -63,7 +64,7 @@ private struct ReferenceRanking {
         .map(String.init)
 
     private static func corpus(_ seed: UInt64) throws -> TestStore {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         var random = SplitMix64(seed: seed)
         func words(_ count: Int) -> String {
             (0..<count).map { _ in
@@ -117,7 +118,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `a nested namespace includes its ancestors, ranked by proximity`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(
             .storeBatch([
                 storing("leaf", content: "needle", namespace: "a/b/c"),
@@ -142,7 +143,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `the budget stops at the first row that does not fit`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(
             .storeBatch([
                 storing("a", title: "t1", content: "needle" + String(repeating: ".", count: 32), priority: 9),
@@ -160,7 +161,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `a row updated exactly ten days ahead does not fail the query`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(.store(storing("a", content: "needle", at: 864_000)))
         try test.apply(.store(storing("b", content: "needle")))
         let hits = try recall(test, RecallQuery(context: "needle")).hits
@@ -169,7 +170,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `recall filters by tag, since, until and expiry`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply([
             envelope(.store(storing("a", content: "needle", tags: ["x", "y,z"], at: 10))),
             envelope(.store(storing("b", content: "needle", tags: ["y"], at: 20, expiresAt: time(100)))),
@@ -188,7 +189,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `search requires all words and recall accepts any`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(
             .storeBatch([
                 storing("a", content: "red green"), storing("b", content: "red"), storing("c", content: "green blue"),
@@ -231,7 +232,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `no query text causes a syntax error`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         try test.apply(.store(storing("a", content: "an empty cup")))
         #expect(try test.search("\"\"") == ["a"], "the fallback finds the word empty")
         var random = SplitMix64(seed: 3)
@@ -255,7 +256,7 @@ private struct ReferenceRanking {
     }
 
     @Test func `visibility depends on the scope and the viewing namespace`() throws {
-        let test = try TestStore()
+        let test = try TestStore.readable()
         var stores: [StoreCommand] = []
         for namespace in [
             "acme", "acme/eng", "acme/eng/team", "acme/eng/team/bot", "acme/sales", "acmeXeng", "ACME/eng/zzz", "flat",

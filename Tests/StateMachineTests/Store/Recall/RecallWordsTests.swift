@@ -104,7 +104,7 @@ import Testing
         let letters = "abcdefghijklmnopqrstuvwxyz"
         let table = letters.flatMap { first in letters.map { "\(first)\($0)" } }.joined(separator: ",")
         var known: Set<String> = []
-        #expect(RecallTerms.parts(of: RecallTerms(table).terms[0], countMax: 5, &known).count == 5)
+        #expect(RecallTerms.parts(of: RecallTerms(table).terms[0], countMax: 5, &known, TextSegmenter()).count == 5)
         for text in [pasted, "one " + pasted + " two", String(repeating: "0,0 ", count: 9_000)] {
             let query = FullTextQuery.make(text, join: .any).expression
             #expect(query.split { !$0.isNumber && !$0.isLowercase }.count == FullTextQuery.wordsMax)
@@ -242,4 +242,8 @@ import Testing
     {
         #expect(!RecallTerms.forms(of: word).contains(other))
     }
+}
+
+extension RecallTerms {
+    fileprivate init(_ context: String) { self.init(context, TextSegmenter()) }
 }

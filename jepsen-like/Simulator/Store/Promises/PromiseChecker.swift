@@ -87,9 +87,13 @@ public struct PromiseChecker {
         _ envelope: CommandEnvelope, outcome bytes: [UInt8], trueTime: Int64, canTellTime: Bool, store: MemoryStore
     ) throws {
         let hasRecords = store.featureLevel() >= FeatureLevel.records
-        let after = try store.read { reader throws(StoreError) in try StoreContents(reader, hasRecords: hasRecords) }
+        let after = try store.readAtAnyLevel { reader throws(StoreError) in
+            try StoreContents(reader, hasRecords: hasRecords)
+        }
         defer { before = after }
-        if let violation = try SearchPromise.violation(before: before.memories, after: after.memories, in: store) {
+        if store.isReadable(),
+            let violation = try SearchPromise.violation(before: before.memories, after: after.memories, in: store)
+        {
             recordFinding(.search, violation)
         }
         let outcome = try OutcomeCodec.decode(bytes)

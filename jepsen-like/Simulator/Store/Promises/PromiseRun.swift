@@ -236,7 +236,7 @@ public struct PromiseRun {
     }
 
     private mutating func setPolicy(_ namespace: String, to policy: String? = nil) throws {
-        let memory = try machine.store.read { reader throws(StoreError) in
+        let memory = try machine.store.readAtAnyLevel { reader throws(StoreError) in
             try reader.memories(afterRow: 0, limit: StoreReader.limitMax).map(\.memory).first {
                 $0.title == "rules of \(namespace)"
             }
@@ -257,7 +257,7 @@ public struct PromiseRun {
     }
 
     private mutating func randomMemory(in namespace: String?) throws -> Memory? {
-        let found = try machine.store.read { reader throws(StoreError) in
+        let found = try machine.store.readAtAnyLevel { reader throws(StoreError) in
             try reader.memories(afterRow: 0, limit: StoreReader.limitMax).map(\.memory)
         }
         .filter { memory in namespace.map { $0 == memory.namespace } ?? Self.namespaces.contains(memory.namespace) }

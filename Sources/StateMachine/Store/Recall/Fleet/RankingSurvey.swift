@@ -20,7 +20,7 @@ struct WordCounts: Codable {
     /// Gives a term that one shard has counted the weight that it has in all.
     func weighing(_ term: RecallTerms.Term, _ local: CountedTerm) -> CountedTerm {
         var counted = local
-        var count = rowsByWord[term.word] ?? 0
+        let count = rowsByWord[term.word] ?? 0
         // A term without forms counts as unknown, which it is not if another shard has it.
         counted.forms = count == 0 ? [] : local.forms.isEmpty ? term.forms : local.forms
         counted.weight = StoreReader.weight(ofWordIn: count, of: rows)
