@@ -268,8 +268,6 @@ public struct SnapshotChunk: Hashable, Sendable {
     /// The format version of the snapshot file. A receiver that cannot read it rejects the snapshot immediately.
     public var format: UInt16
     public var bytes: [UInt8]
-    /// Whether it arrived in a layout below 7, whose senders repeat every chunk that takes a second.
-    public var isLegacy = false
     public init(
         position: LogPosition, identifier: UInt64, offsetBytes: UInt64, totalBytes: UInt64, checksum: UInt32,
         fileDigest: [UInt8], format: UInt16 = 1, bytes: [UInt8]
@@ -294,8 +292,6 @@ public struct SnapshotReply: Hashable, Sendable {
     public var installed: Bool
     /// The receiver gave up on this snapshot (bad digest, disk error, or it no longer needs it).
     public var refused: Bool
-    /// Whether it arrived in a layout below 7, whose receivers drop a chunk while they store another.
-    public var isLegacy = false
     public init(identifier: UInt64, nextOffsetBytes: UInt64, installed: Bool, refused: Bool) {
         self.identifier = identifier
         self.nextOffsetBytes = nextOffsetBytes

@@ -26,7 +26,7 @@ public struct StalledMember: Hashable, Sendable {
     }
 }
 
-/// What a follower tells the leader about its own work. The defaults stand for a release that tells nothing.
+/// What a follower tells the leader about its own work.
 public struct WorkReport: Hashable, Sendable {
     /// How long its log writes have taken lately.
     public var writeTicks: UInt32

@@ -6,7 +6,7 @@ public struct NodeOptions: Sendable {
     public var waitersMax = 65_536
     /// Bytes of proposals that may wait; more are refused as overloaded, but one always fits.
     public var waitersBytesMax = 256 << 20
-    /// The largest command that every release can read and that fits into any log segment.
+    /// The largest command that fits into any log segment.
     public static let ordinaryCommandBytesMax = 4 << 20
     /// Largest command before compression.
     public var commandBytesMax = 25 << 20

@@ -39,7 +39,6 @@ extension RaftNode {
                 let timeouts = isDiskSpaceShort ? 1 : 6
                 perform(sender.tick(log: logBounds, nowNanoseconds: now) { core.isSilent($0, timeouts: timeouts) })
             }
-            perform(receiver.tick(nowNanoseconds: now))
         case .pinned(let peer, let work):
             perform(sender.pinned(peer: peer, work: work))
         case .copied(let peer, let result):

@@ -6,9 +6,6 @@
 // left to catch up, and soon refuses the reads that would wait for that.
 //
 // It decides only what is reported and when large writes enter the log. Safety must never depend on it.
-//
-// A leader below protocol version 9 names no unconnected pairs. A follower below it sends no pings and no reports, so a
-// link to it counts as working while its connections are open.
 
 /// A caller that waits for the working voters to apply an entry.
 struct VoterWaiter: Sendable {
@@ -102,7 +99,7 @@ extension RaftNode {
         return lowestAppliedIndex(of: core.configuration.voters.filter { !faulty.contains($0) })
     }
 
-    /// Leaves out the voters that no longer set the pace. One of an older release may report no index.
+    /// Leaves out the voters that no longer set the pace, and those that have reported no index yet.
     private func lowestAppliedIndex(of voters: [NodeID]) -> LogIndex? {
         voters.map(appliedIndex).filter { $0 > .zero && $0 >= appliedByMajority.value }.min()
     }

@@ -13,7 +13,6 @@ struct SnapshotReceiver {
         var installing: Bool
         /// The chunks that have arrived but are not being stored yet, oldest first.
         var waiting: [Chunk] = []
-        var legacyPacing: LegacySnapshotPacing?
     }
     struct Chunk: Equatable {
         var offsetBytes: UInt64
@@ -68,17 +67,7 @@ struct SnapshotReceiver {
         if hasDiskSpace, chunk.content == current.content, let verified = validated(chunk) { enqueue(verified) }
         guard !current.storing else { return [] }
         if let store = storeNext() { return [store] }
-        guard chunk.isLegacy else { return [requestChunk(current.identifier, from, offset: current.nextOffsetBytes)] }
-        let offset = incoming?.legacyPacing?.offset(
-            afterUnwanted: chunk, awaited: current.nextOffsetBytes, lastByte: current.content.totalBytes - 1)
-        return offset.map { [requestChunk(current.identifier, from, offset: $0)] } ?? []
-    }
-
-    mutating func tick(nowNanoseconds now: UInt64) -> [Action] {
-        guard let current = incoming, !current.storing, !current.installing,
-            incoming?.legacyPacing?.startsPause(nowNanoseconds: now) == true
-        else { return [] }
-        return [requestChunk(current.identifier, current.from, offset: current.content.totalBytes - 1)]
+        return [requestChunk(current.identifier, from, offset: current.nextOffsetBytes)]
     }
 
     /// Keeps a chunk until its turn. The oldest make room, because a sender has given them up after a loss.
@@ -131,7 +120,7 @@ struct SnapshotReceiver {
         if let old = incoming, old.content != chunk.content { actions.append(.discard(identifier: old.identifier)) }
         incoming = Incoming(
             from: from, identifier: chunk.identifier, content: chunk.content, nextOffsetBytes: 0, storing: true,
-            installing: false, legacyPacing: chunk.isLegacy ? LegacySnapshotPacing() : nil)
+            installing: false)
         return actions + [.begin(identifier: chunk.identifier, content: chunk.content, chunk: validated(chunk))]
     }
 
@@ -163,7 +152,6 @@ struct SnapshotReceiver {
         current.nextOffsetBytes = nextOffsetBytes
         let isComplete = nextOffsetBytes == current.content.totalBytes
         current.installing = isComplete
-        current.legacyPacing? = LegacySnapshotPacing()
         incoming = current
         let request = requestChunk(identifier, current.from, offset: nextOffsetBytes)
         let next = isComplete ? .install(identifier: identifier, content: current.content) : storeNext()

@@ -22,7 +22,7 @@ struct SnapshotWindow {
     private var acknowledgedBytes: UInt64 = 0
     private var inFlight: [SentChunk] = []
     private var windowBytes: Int
-    /// One until the receiver has shown that it accepts more.
+    /// One until the first reply, which says where the receiver resumes.
     private var chunkCount = 1
     private var roundTripNanosecondsMin = UInt64.max
     /// The time of the last chunk, probe or progress.
@@ -60,7 +60,7 @@ struct SnapshotWindow {
     }
 
     mutating func acknowledge(_ reply: SnapshotReply, nowNanoseconds now: UInt64) {
-        chunkCount = reply.isLegacy ? 1 : Self.chunksMax
+        chunkCount = Self.chunksMax
         let offset = min(reply.nextOffsetBytes, totalBytes)
         // A lower offset is a delayed reply, or comes from a receiver that restarted. The latter repeats it to a probe.
         guard offset > acknowledgedBytes || (offset < acknowledgedBytes && hasProbed) else { return }

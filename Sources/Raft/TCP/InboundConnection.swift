@@ -144,8 +144,8 @@ final class InboundConnection: ChannelInboundHandler {
         switch hello {
         case .success(let hello):
             respond(hello, context: context)
-        case .failure(.protocolVersion(let theirs, let ours)):
-            refuse(.otherVersion, context: context, because: "\(WireError.protocolVersion(theirs: theirs, ours: ours))")
+        case .failure(.protocolVersion(let theirs, _)):
+            refuse(version: theirs, context: context)
         case .failure(let error):
             throw error
         }
@@ -156,20 +156,16 @@ final class InboundConnection: ChannelInboundHandler {
         if let tls, let reason = core.security?.refusal(of: tls, as: hello.from) {
             return close(context, because: reason)
         }
-        guard let version = hello.commonVersion(core.options.protocolVersions) else {
-            let theirs = hello.versions.upperBound
-            let ours = core.options.protocolVersions.upperBound
-            refuse(.otherVersion, context: context, because: "\(WireError.protocolVersion(theirs: theirs, ours: ours))")
-            return
+        guard hello.versions.contains(Hello.protocolVersion) else {
+            return refuse(version: hello.versions.upperBound, context: context)
         }
         if let reason = core.admit(hello, on: context.channel, isEncrypted: tls != nil) {
-            let proof = version >= Hello.claimsVersion ? core.admission.proof(to: hello.from) : nil
             var detail = "\(hello.from) tried to connect to \(hello.to): \(reason.text)"
             if reason == .otherMembers {
                 let own = HandshakeRefusal.text(core.admission.initialMembers)
                 detail += ": \(HandshakeRefusal.text(hello.initialMembers)) there, and \(own) here"
             }
-            refuse(reason, proof: proof, context: context, because: detail)
+            refuse(reason, proof: core.admission.proof(to: hello.from), context: context, because: detail)
             return
         }
         phase = .open(hello.from)
@@ -177,19 +173,24 @@ final class InboundConnection: ChannelInboundHandler {
         let known = core.knownRuns(of: hello)
         greeting = (hello, known)
         let welcome = Welcome(
-            from: core.nodeID, incarnation: core.incarnation, protocolVersion: version, knownRuns: known,
+            from: core.nodeID, incarnation: core.incarnation, knownRuns: known,
             claim: core.admission.claim(to: hello.from))
         write(.welcome(welcome), context: context, promise: nil)
     }
 
+    /// Sends the refusal without a proof, which is the form that every version can read.
+    private func refuse(version: UInt16, context: ChannelHandlerContext) {
+        let problem = WireError.protocolVersion(theirs: version, ours: Hello.protocolVersion)
+        refuse(.otherVersion, proof: nil, context: context, because: "\(problem)")
+    }
+
     private func refuse(
-        _ reason: HandshakeRefusal.Reason, proof: RefusalProof? = nil, context: ChannelHandlerContext,
+        _ reason: HandshakeRefusal.Reason, proof: RefusalProof?, context: ChannelHandlerContext,
         because detail: String
     ) {
         phase = .closing
         core.logConnectionProblem("refused a connection", of: context.channel, reason: detail)
-        let version = core.options.protocolVersions.upperBound
-        var refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
+        var refusal = HandshakeRefusal(reason: reason, from: core.nodeID)
         refusal.initialMembers = core.admission.initialMembers
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { _ in context.close(promise: nil) }

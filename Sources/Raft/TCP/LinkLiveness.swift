@@ -16,7 +16,7 @@ struct LinkLiveness {
     mutating func isBroken(_ statistics: PeerStatistics) -> Bool {
         if works(statistics) { failedChecks = 0 }
         // A peer that was never reached has no grace period, so that a new cluster does not begin with a false promise.
-        return failedChecks >= Self.failedChecksMax || statistics.protocolVersion == nil
+        return failedChecks >= Self.failedChecksMax || !statistics.wasConnected
     }
 
     /// Ends one ping interval.
@@ -26,6 +26,6 @@ struct LinkLiveness {
     }
 
     private func works(_ statistics: PeerStatistics) -> Bool {
-        statistics.isConnected && statistics.isInboundConnected && (wasHeard || !statistics.supportsPings)
+        statistics.isConnected && statistics.isInboundConnected && wasHeard
     }
 }

@@ -32,7 +32,6 @@ final class PeerLink {
     private var generation: UInt64 = 0
     private var tls = DialledTLS.unused
     private var failuresInARow = 0
-    private var wasConnected = false
     /// The peer's refusal of the latest dial, if any.
     private var refusal: HandshakeRefusal?
     private var loggedRefusal: HandshakeRefusal?
@@ -107,7 +106,7 @@ final class PeerLink {
 
     /// Sends a ping, unless a write is in progress, which serves as well.
     func ping() {
-        guard case .ready(let channel) = phase, statistics.supportsPings, writingBytes == 0 else { return }
+        guard case .ready(let channel) = phase, writingBytes == 0 else { return }
         channel.writeAndFlush(ControlFrame.ping.frame(allocator: channel.allocator), promise: nil)
     }
 
@@ -247,7 +246,7 @@ final class PeerLink {
             guard welcome.from == peer else {
                 throw .invalidValue(field: "welcome.from", value: welcome.from.rawValue)
             }
-            guard core.options.protocolVersions.contains(welcome.protocolVersion) else {
+            guard welcome.protocolVersion == Hello.protocolVersion else {
                 throw .invalidValue(field: "welcome.protocolVersion", value: UInt64(welcome.protocolVersion))
             }
             statistics.incarnation = welcome.incarnation
@@ -261,19 +260,14 @@ final class PeerLink {
                 return
             }
             timeout.cancel()
-            statistics.protocolVersion = welcome.protocolVersion
-            queue = SendQueue(
-                protocolVersion: welcome.protocolVersion, messageBytesMax: core.options.frameBytesMax,
-                bytesMax: core.options.writeBufferBytesMax)
+            queue = SendQueue(messageBytesMax: core.options.frameBytesMax, bytesMax: core.options.writeBufferBytesMax)
             SocketOptions.limitUnsentBytes(of: channel, to: PeerLink.writeBytes)
-            if welcome.protocolVersion >= Hello.runsVersion {
-                let present = ControlFrame.present(core.runs?.peerMarks.items ?? [])
-                channel.writeAndFlush(present.frame(allocator: channel.allocator), promise: nil)
-            }
+            let present = ControlFrame.present(core.runs?.peerMarks.items ?? [])
+            channel.writeAndFlush(present.frame(allocator: channel.allocator), promise: nil)
             phase = .ready(channel)
             readySince = .now()
-            if wasConnected { statistics.reconnects += 1 }
-            wasConnected = true
+            if statistics.wasConnected { statistics.reconnects += 1 }
+            statistics.wasConnected = true
             statistics.isConnected = true
             statistics.dialProblem = nil
             core.logger.info("connected to peer", metadata: metadata)

@@ -17,8 +17,8 @@ public struct PeerStatistics: Hashable, Sendable {
     public var failedAddress: PeerAddress?
     /// Whether `dialProblem` is that nothing responded, as opposed to a failed handshake.
     public var isUnreachable = false
-    /// The protocol version of the outbound connection, or nil before the first one.
-    public var protocolVersion: UInt16?
+    /// Whether an outbound connection has ever completed its handshake.
+    public var wasConnected = false
     /// The incarnation (data directory id) that the peer reported, or nil before the first connection.
     public var incarnation: UInt64?
     public var messagesSent: UInt64 = 0
@@ -40,8 +40,6 @@ public struct PeerStatistics: Hashable, Sendable {
         self.node = node
         self.address = address
     }
-
-    var supportsPings: Bool { protocolVersion ?? 0 >= Hello.pingsVersion }
 }
 
 /// A change in the connections to or from a peer.

@@ -27,8 +27,6 @@ public struct TCPOptions: Hashable, Sendable {
     public var leavingMilliseconds: Int = 10_000
     /// The maximum number of addresses stored for nodes that connected before appearing in this node's configuration.
     public var learnedPeersMax: Int = 64
-    /// The protocol versions that this node supports. Only mixed-version tests change it.
-    public var protocolVersions: ClosedRange<UInt16> = Hello.protocolVersions
     /// Addresses to dial in place of peers' addresses. The fault harness uses it to give each pair of nodes its own
     /// port.
     public var addressOverrides: [PeerAddress: PeerAddress] = [:]

@@ -88,8 +88,8 @@ final class TransportCore {
     func hello(to peer: NodeID) -> Hello {
         var hello = Hello(
             clusterID: admission.clusterID, from: nodeID, to: peer, incarnation: incarnation,
-            address: advertised.map { "\($0)" } ?? "", versions: options.protocolVersions,
-            run: runs?.own.current ?? .none, claim: admission.claim(to: peer))
+            address: advertised.map { "\($0)" } ?? "", run: runs?.own.current ?? .none,
+            claim: admission.claim(to: peer))
         hello.initialMembers = admission.bootstrapMembers
         return hello
     }

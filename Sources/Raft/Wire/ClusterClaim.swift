@@ -1,4 +1,4 @@
-/// The evidence of cluster membership that each side sends in the handshake, from protocol version 5 on.
+/// The evidence of cluster membership that each side sends in the handshake.
 ///
 /// Both values are random, so a node of another cluster with the same name will not match by accident. They are not
 /// secret.

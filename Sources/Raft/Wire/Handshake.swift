@@ -9,26 +9,8 @@
 public struct Hello: Hashable, Sendable {
     /// The magic bytes that distinguish this protocol from other traffic to the port.
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
-    /// The newest protocol version that this build supports. It increases when older nodes could not read the new
-    /// messages.
+    /// The only protocol version that this build speaks. It increases when older nodes could not read the new messages.
     public static let protocolVersion: UInt16 = 9
-    /// The oldest supported version, which is that of the first release. Two nodes use the newest version that both
-    /// support.
-    public static let protocolVersionMin: UInt16 = 3
-    /// The protocol versions that this build supports.
-    public static let protocolVersions: ClosedRange<UInt16> = protocolVersionMin...protocolVersion
-    /// The first version in which the hello fields after the version have their current layout.
-    static let layoutVersion: UInt16 = 2
-    /// The first version that exchanges runs (process starts), to detect a node restored from an older copy.
-    public static let runsVersion: UInt16 = 4
-    /// The first version that distinguishes clusters with the same name.
-    public static let claimsVersion: UInt16 = 5
-    /// The first version that splits large messages into fragments.
-    public static let fragmentsVersion: UInt16 = 7
-    /// The first version that compares the lists of initial members.
-    public static let initialMembersVersion: UInt16 = 9
-    /// The first version that sends pings.
-    public static let pingsVersion: UInt16 = 9
     public static let clusterIDBytes = 16
 
     /// The protocol versions that the dialer supports.
@@ -42,17 +24,16 @@ public struct Hello: Hashable, Sendable {
     /// The dialer's advertised `host:port`, so that a node that does not know it yet can respond. It may be empty, and
     /// has at most `Member.addressBytesMax` bytes.
     public var address: String
-    /// The dialer's current run. Sent from version 4 on.
+    /// The dialer's current run.
     public var run: RunMark
-    /// The dialer's evidence of cluster membership. Sent from version 5 on.
+    /// The dialer's evidence of cluster membership.
     public var claim: ClusterClaim
-    /// The members with which the dialer wants to bootstrap a cluster, or none if it belongs to one already. Sent from
-    /// version 9 on.
+    /// The members with which the dialer wants to bootstrap a cluster, or none if it belongs to one already.
     public var initialMembers: [NodeID] = []
 
     public init(
         clusterID: [UInt8], from: NodeID, to: NodeID, incarnation: UInt64 = 0, address: String = "",
-        versions: ClosedRange<UInt16> = Hello.protocolVersions, run: RunMark = .none,
+        versions: ClosedRange<UInt16> = Hello.protocolVersion...Hello.protocolVersion, run: RunMark = .none,
         claim: ClusterClaim = .none
     ) {
         precondition(clusterID.count == Hello.clusterIDBytes, "a cluster id has 16 bytes")
@@ -66,12 +47,6 @@ public struct Hello: Hashable, Sendable {
         self.run = run
         self.claim = claim
     }
-
-    /// Returns the newest version that is in both `versions` and `ours`, or nil if there is none.
-    public func commonVersion(_ ours: ClosedRange<UInt16>) -> UInt16? {
-        let newest = min(versions.upperBound, ours.upperBound)
-        return newest >= max(versions.lowerBound, ours.lowerBound) ? newest : nil
-    }
 }
 
 /// The response to a `Hello` that accepts the connection.
@@ -81,10 +56,10 @@ public struct Welcome: Hashable, Sendable {
     public var incarnation: UInt64
     /// The version that both sides use from now on.
     public var protocolVersion: UInt16
-    /// The dialer's runs that the sender knows, at most `PeerMarks.runsOfDirectoryMax`. Sent from version 4 on. A
-    /// dialer whose history lacks one of them is an older copy and must send nothing.
+    /// The dialer's runs that the sender knows, at most `PeerMarks.runsOfDirectoryMax`. A dialer whose history lacks
+    /// one of them is an older copy and must send nothing.
     public var knownRuns: [RunMark]
-    /// The sender's evidence of cluster membership. Sent from version 5 on.
+    /// The sender's evidence of cluster membership.
     public var claim: ClusterClaim
 
     public init(
@@ -106,13 +81,13 @@ public enum ControlFrame: Hashable, Sendable {
     case hello(Hello)
     /// The connection is accepted, and messages may follow.
     case welcome(Welcome)
-    /// The connection is rejected. The proof is included if both sides support version 5.
+    /// The connection is rejected. There is no proof if the two sides have no version in common.
     case refusal(HandshakeRefusal, proof: RefusalProof? = nil)
-    /// From version 4 on, the dialer's response to the welcome. It confirms that the dialer's history contains the
-    /// known runs, and is a separate frame because the dialer may have no message to send for months. It also lists the
-    /// runs that the dialer knows of other nodes, at most `PeerMarks.runsMax`.
+    /// The dialer's response to the welcome. It confirms that the dialer's history contains the known runs, and is a
+    /// separate frame because the dialer may have no message to send for months. It also lists the runs that the dialer
+    /// knows of other nodes, at most `PeerMarks.runsMax`.
     case present([KnownRun])
-    /// From version 9 on, shows that the connection still delivers. Followers send each other no messages.
+    /// Shows that the connection still delivers. Followers send each other no messages.
     case ping
 }
 
@@ -124,9 +99,11 @@ extension ControlFrame {
     public static let presentType: UInt8 = 0xF3
     /// The only byte of `ping`; no message begins with it.
     public static let pingType: UInt8 = 0xF5
-    /// Type, magic, versions, cluster id, from, to, incarnation, address length.
-    private static let helloFixedBytes = 1 + Hello.magic.count + 4 + Hello.clusterIDBytes + 24 + 2
-    private static let welcomeFixedBytes = 19
+    /// Type, magic, versions, cluster id, from, to, incarnation, address length, run, claim, member count.
+    private static let helloFixedBytes =
+        1 + Hello.magic.count + 4 + Hello.clusterIDBytes + 24 + 2 + runBytes + ClusterClaim.encodedBytes + 4
+    /// Type, from, incarnation, version, run count, claim.
+    private static let welcomeFixedBytes = 20 + ClusterClaim.encodedBytes
     /// The size of a `RunMark`: its number and random mark.
     private static let runBytes = 16
     /// Node, incarnation and run.
@@ -136,14 +113,9 @@ extension ControlFrame {
         var size: Int
         switch self {
         case .hello(let hello):
-            size = ControlFrame.helloFixedBytes + hello.address.utf8.count
-            if hello.versions.upperBound >= Hello.runsVersion { size += ControlFrame.runBytes }
-            if hello.versions.upperBound >= Hello.claimsVersion { size += ClusterClaim.encodedBytes }
-            if hello.versions.upperBound >= Hello.initialMembersVersion { size += 4 + 8 * hello.initialMembers.count }
+            size = ControlFrame.helloFixedBytes + hello.address.utf8.count + 8 * hello.initialMembers.count
         case .welcome(let welcome):
-            size = ControlFrame.welcomeFixedBytes
-            if welcome.protocolVersion >= Hello.runsVersion { size += 1 + welcome.knownRuns.count * Self.runBytes }
-            if welcome.protocolVersion >= Hello.claimsVersion { size += ClusterClaim.encodedBytes }
+            size = ControlFrame.welcomeFixedBytes + welcome.knownRuns.count * ControlFrame.runBytes
         case .refusal(let refusal, let proof):
             size = proof == nil ? 12 : 12 + RefusalProof.encodedBytes
             if refusal.reason == .otherMembers { size += 4 + 8 * refusal.initialMembers.count }
@@ -166,11 +138,9 @@ extension ControlFrame {
                 writer.uint64(welcome.from.rawValue)
                 writer.uint64(welcome.incarnation)
                 writer.uint16(welcome.protocolVersion)
-                if welcome.protocolVersion >= Hello.runsVersion {
-                    writer.uint8(UInt8(truncatingIfNeeded: welcome.knownRuns.count))
-                    for run in welcome.knownRuns { writer.run(run) }
-                }
-                if welcome.protocolVersion >= Hello.claimsVersion { welcome.claim.encode(to: &writer) }
+                writer.uint8(UInt8(truncatingIfNeeded: welcome.knownRuns.count))
+                for run in welcome.knownRuns { writer.run(run) }
+                welcome.claim.encode(to: &writer)
             case .refusal(let refusal, let proof):
                 writer.uint8(ControlFrame.refusalType)
                 writer.uint8(refusal.reason.rawValue)
@@ -196,7 +166,7 @@ extension ControlFrame {
 
     /// Decodes a frame's body.
     ///
-    /// - Throws: `.notAHandshake` if it is not a control frame, `.protocolVersion` for a hello with an unknown layout,
+    /// - Throws: `.notAHandshake` if it is not a control frame, `.protocolVersion` for a hello of an older version,
     ///   or an error that names the invalid field.
     public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> ControlFrame {
         var reader = WireReader(body)
@@ -211,15 +181,13 @@ extension ControlFrame {
             let from = NodeID(try reader.uint64("welcome.from"))
             let incarnation = try reader.uint64("welcome.incarnation")
             let version = try reader.uint16("welcome.protocolVersion")
-            var known: [RunMark] = []
-            if version >= Hello.runsVersion {
-                let count = try reader.uint8("welcome.knownRuns")
-                guard count <= PeerMarks.runsOfDirectoryMax else {
-                    throw .invalidValue(field: "welcome.knownRuns", value: UInt64(count))
-                }
-                for _ in 0..<count { known.append(try reader.run("welcome.knownRun")) }
+            let count = try reader.uint8("welcome.knownRuns")
+            guard count <= PeerMarks.runsOfDirectoryMax else {
+                throw .invalidValue(field: "welcome.knownRuns", value: UInt64(count))
             }
-            let claim = version >= Hello.claimsVersion ? try ClusterClaim(decoding: &reader) : .none
+            var known: [RunMark] = []
+            for _ in 0..<count { known.append(try reader.run("welcome.knownRun")) }
+            let claim = try ClusterClaim(decoding: &reader)
             frame = .welcome(
                 Welcome(from: from, incarnation: incarnation, protocolVersion: version, knownRuns: known, claim: claim))
         case refusalType:
@@ -267,9 +235,9 @@ extension Hello {
         let address = Array(self.address.utf8)
         writer.uint16(UInt16(address.count))
         writer.bytes(address)
-        if versions.upperBound >= Hello.runsVersion { writer.run(run) }
-        if versions.upperBound >= Hello.claimsVersion { claim.encode(to: &writer) }
-        if versions.upperBound >= Hello.initialMembersVersion { writer.nodes(initialMembers) }
+        writer.run(run)
+        claim.encode(to: &writer)
+        writer.nodes(initialMembers)
     }
 
     fileprivate init(decoding reader: inout WireReader) throws(WireError) {
@@ -277,7 +245,7 @@ extension Hello {
             try reader.bytes("hello.magic", count: Hello.magic.count) == Hello.magic
         else { throw .notAHandshake }
         let newest = try reader.uint16("hello.protocolVersion")
-        guard newest >= Hello.layoutVersion else {
+        guard newest >= Hello.protocolVersion else {
             throw .protocolVersion(theirs: newest, ours: Hello.protocolVersion)
         }
         let oldest = try reader.uint16("hello.protocolVersionMin")
@@ -294,12 +262,12 @@ extension Hello {
         guard let address = String(validating: text, as: UTF8.self) else {
             throw .invalidValue(field: "hello.address", value: UInt64(length))
         }
-        let run = newest >= Hello.runsVersion ? try reader.run("hello.run") : .none
-        let claim = newest >= Hello.claimsVersion ? try ClusterClaim(decoding: &reader) : .none
+        let run = try reader.run("hello.run")
+        let claim = try ClusterClaim(decoding: &reader)
         self.init(
             clusterID: clusterID, from: from, to: to, incarnation: incarnation, address: address,
             versions: oldest...newest, run: run, claim: claim)
-        if newest >= Hello.initialMembersVersion { initialMembers = try reader.nodes("hello.initialMembers") }
+        initialMembers = try reader.nodes("hello.initialMembers")
     }
 }
 

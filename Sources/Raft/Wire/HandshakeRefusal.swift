@@ -41,8 +41,8 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         case .otherNode: "the node at that address is \(from)"
         case .otherVersion:
             """
-            \(from) supports protocol versions up to \(protocolVersion), but this node supports \
-            \(Hello.protocolVersionMin) to \(Hello.protocolVersion)
+            \(from) speaks protocol version \(protocolVersion), but this node speaks \(Hello.protocolVersion): run the \
+            same release on both
             """
         case .unknownNode: "\(from) does not know a node with this id"
         case .ownID: "\(from) has the same node id as this node"

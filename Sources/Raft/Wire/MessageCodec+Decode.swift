@@ -9,12 +9,12 @@ extension MessageCodec {
         let code = try reader.uint8("type")
         guard let type = MessageType(rawValue: code) else { throw .unknownType(code) }
         let layout = try reader.uint8("version")
-        guard layout >= versionMin, layout <= version else { throw .unknownVersion(layout) }
+        guard layout == version else { throw .unknownVersion(layout) }
         let from = NodeID(try reader.uint64("from"))
         let to = NodeID(try reader.uint64("to"))
         let term = Term(try reader.uint64("term"))
         let incarnation = try reader.uint64("incarnation")
-        let body = try decodeBody(type, layout: layout, from: &reader)
+        let body = try decodeBody(type, from: &reader)
         try reader.finish()
         return Message(from: from, to: to, term: term, incarnation: incarnation, body: body)
     }
@@ -27,9 +27,8 @@ extension MessageCodec {
         return try result.get()
     }
 
-    private static func decodeBody(
-        _ type: MessageType, layout: UInt8, from reader: inout WireReader
-    ) throws(WireError) -> MessageBody {
+    private static func decodeBody(_ type: MessageType, from reader: inout WireReader) throws(WireError) -> MessageBody
+    {
         switch type {
         case .preVoteRequest: return .preVoteRequest(try voteRequest(&reader))
         case .voteRequest: return .voteRequest(try voteRequest(&reader))
@@ -42,29 +41,21 @@ extension MessageCodec {
             let round = try reader.uint64("heartbeat.round")
             let sent = LogIndex(try reader.uint64("heartbeat.sent"))
             var heartbeat = Heartbeat(commit: commit, round: round, sent: sent)
-            if layout >= 4 { heartbeat.state = try stateChecksum(&reader, "heartbeat.state") }
-            if layout >= 5 { heartbeat.majorityDigestIndex = LogIndex(try reader.uint64("heartbeat.agreed")) }
-            if layout >= 6 { heartbeat.silentMembers = try members(&reader, "heartbeat.silent") }
-            if layout >= 7 { heartbeat.stalledMembers = try stalledMembers(&reader) }
-            if layout >= 8 {
-                heartbeat.disconnectedPairs = try nodePairs(&reader, "heartbeat.disconnected")
-                let lagging = LogIndex(try reader.uint64("heartbeat.lagging"))
-                heartbeat.laggingIndex = lagging == .zero ? nil : lagging
-            }
+            heartbeat.state = try stateChecksum(&reader, "heartbeat.state")
+            heartbeat.majorityDigestIndex = LogIndex(try reader.uint64("heartbeat.agreed"))
+            heartbeat.silentMembers = try members(&reader, "heartbeat.silent")
+            heartbeat.stalledMembers = try stalledMembers(&reader)
+            heartbeat.disconnectedPairs = try nodePairs(&reader, "heartbeat.disconnected")
+            let lagging = LogIndex(try reader.uint64("heartbeat.lagging"))
+            heartbeat.laggingIndex = lagging == .zero ? nil : lagging
             return .heartbeat(heartbeat)
-        case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
+        case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
         case .forwardRefused: return .forwardRefused(try forwardRefusal(&reader))
         case .readRequest: return .readRequest(ReadRequest(context: try reader.uint64("readRequest.context")))
         case .readReply: return .readReply(try readReply(&reader))
-        case .snapshotChunk:
-            var chunk = try snapshotChunk(&reader)
-            chunk.isLegacy = layout < 7
-            return .snapshotChunk(chunk)
-        case .snapshotReply:
-            var reply = try snapshotReply(&reader)
-            reply.isLegacy = layout < 7
-            return .snapshotReply(reply)
+        case .snapshotChunk: return .snapshotChunk(try snapshotChunk(&reader))
+        case .snapshotReply: return .snapshotReply(try snapshotReply(&reader))
         case .timeoutNow: return .timeoutNow
         case .transferRequest:
             let named = try reader.boolean("transferRequest.hasTarget")
@@ -132,7 +123,7 @@ extension MessageCodec {
         return work
     }
 
-    private static func heartbeatReply(_ reader: inout WireReader, layout: UInt8) throws(WireError) -> HeartbeatReply {
+    private static func heartbeatReply(_ reader: inout WireReader) throws(WireError) -> HeartbeatReply {
         var reply = HeartbeatReply(round: try reader.uint64("heartbeatReply.round"))
         reply.featureLevelMax = try reader.uint16("heartbeatReply.featureLevelMax")
         reply.matched = LogIndex(try reader.uint64("heartbeatReply.matched"))
@@ -140,9 +131,9 @@ extension MessageCodec {
         reply.isRejectingEntries = flags & 1 != 0
         reply.storageIsLow = flags & 2 != 0
         reply.promiseNanoseconds = try reader.uint64("heartbeatReply.promise")
-        if layout >= 5 { reply.state = try stateChecksum(&reader, "heartbeatReply.state") }
-        if layout >= 7 { reply.work = try workReport(&reader) }
-        if layout >= 8 { reply.disconnectedPeers = try reader.nodes("heartbeatReply.disconnected") }
+        reply.state = try stateChecksum(&reader, "heartbeatReply.state")
+        reply.work = try workReport(&reader)
+        reply.disconnectedPeers = try reader.nodes("heartbeatReply.disconnected")
         return reply
     }
 

@@ -1,16 +1,15 @@
 /// Encodes messages directly into the output buffer. Each payload is copied once.
 extension MessageCodec {
-    /// Encodes a message into a buffer of exactly `encodedBytes(message, layout:)` bytes. Fields that an older layout
-    /// lacks are omitted and decode as their defaults.
-    static func encode(_ message: Message, layout: UInt8, into target: UnsafeMutableRawBufferPointer) {
+    /// Encodes a message into a buffer of exactly `encodedBytes(message)` bytes.
+    static func encode(_ message: Message, into target: UnsafeMutableRawBufferPointer) {
         var writer = WireWriter(target)
         writer.uint8(type(of: message.body).rawValue)
-        writer.uint8(layout)
+        writer.uint8(version)
         writer.uint64(message.from.rawValue)
         writer.uint64(message.to.rawValue)
         writer.uint64(message.term.rawValue)
         writer.uint64(message.incarnation)
-        encode(message.body, layout: layout, to: &writer)
+        encode(message.body, to: &writer)
         writer.finish()
     }
 
@@ -35,7 +34,7 @@ extension MessageCodec {
         }
     }
 
-    private static func encode(_ body: MessageBody, layout: UInt8, to writer: inout WireWriter) {
+    private static func encode(_ body: MessageBody, to writer: inout WireWriter) {
         switch body {
         case .preVoteRequest(let request), .voteRequest(let request):
             encode(request.last, to: &writer)
@@ -50,19 +49,14 @@ extension MessageCodec {
             writer.uint64(heartbeat.commit.rawValue)
             writer.uint64(heartbeat.round)
             writer.uint64(heartbeat.sent.rawValue)
-            if layout >= 4 { encode(heartbeat.state, to: &writer) }
-            if layout >= 5 { writer.uint64(heartbeat.majorityDigestIndex.rawValue) }
-            if layout >= 6 { encode(heartbeat.silentMembers, to: &writer) }
-            if layout >= 7 { encode(heartbeat.stalledMembers, to: &writer) }
-            if layout >= 8 {
-                encode(heartbeat.disconnectedPairs, to: &writer)
-                writer.uint64(heartbeat.laggingIndex?.rawValue ?? 0)
-            }
+            encode(heartbeat.state, to: &writer)
+            writer.uint64(heartbeat.majorityDigestIndex.rawValue)
+            encode(heartbeat.silentMembers, to: &writer)
+            encode(heartbeat.stalledMembers, to: &writer)
+            encode(heartbeat.disconnectedPairs, to: &writer)
+            writer.uint64(heartbeat.laggingIndex?.rawValue ?? 0)
         case .heartbeatReply(let reply):
             encode(reply, to: &writer)
-            if layout >= 5 { encode(reply.state, to: &writer) }
-            if layout >= 7 { encode(reply.work, to: &writer) }
-            if layout >= 8 { writer.nodes(reply.disconnectedPeers) }
         case .forward(let request):
             writer.uint32(UInt32(request.proposals.count))
             for proposal in request.proposals {
@@ -106,6 +100,9 @@ extension MessageCodec {
         writer.uint64(reply.matched.rawValue)
         writer.uint8((reply.isRejectingEntries ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
         writer.uint64(reply.promiseNanoseconds)
+        encode(reply.state, to: &writer)
+        encode(reply.work, to: &writer)
+        writer.nodes(reply.disconnectedPeers)
     }
 
     private static func encode(_ members: [NodeID]?, to writer: inout WireWriter) {

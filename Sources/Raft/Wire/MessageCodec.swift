@@ -5,22 +5,8 @@
 /// codec leaves semantic checks (contiguity, terms) to the core. It accepts only one encoding of each value and must
 /// not crash on any input.
 public enum MessageCodec {
-    /// The newest layout of the messages below.
+    /// The layout of the messages below.
     public static let version: UInt8 = 8
-    /// The oldest layout that is still decoded, and encoded for peers that support no newer one.
-    public static let versionMin: UInt8 = 3
-
-    /// Returns the message layout for a negotiated protocol version. Version 5 changed no message.
-    public static func layout(protocolVersion: UInt16) -> UInt8 {
-        switch protocolVersion {
-        case ...3: versionMin
-        case 4, 5: 4
-        case 6: 5
-        case 7: 6
-        case 8: 7
-        default: version
-        }
-    }
     /// Longest snapshot digest that can be carried (SHA-256 has 32, SHA-512 has 64).
     public static let digestBytesMax = 64
 
@@ -35,6 +21,10 @@ public enum MessageCodec {
     /// Id, cause.
     static let stalledMemberBytes = 9
     static let nodePairBytes = 16
+    /// Index, digest prefix.
+    private static let stateBytes = 16
+    /// Two delays, stall, resignation.
+    private static let workReportBytes = 10
 
     /// First byte of a message. Numbers are never reused; 0xF0 and above are control frames.
     enum MessageType: UInt8 {
@@ -57,30 +47,28 @@ public enum MessageCodec {
     }
 
     /// Exact size of the encoded message.
-    public static func encodedBytes(_ message: Message, layout: UInt8 = version) -> Int {
-        headerBytes + bodyBytes(message.body, layout: layout)
+    public static func encodedBytes(_ message: Message) -> Int {
+        headerBytes + bodyBytes(message.body)
     }
 
     /// Returns the size of the whole frame, after checking the message against the size limits.
     ///
     /// - Throws: `.frameTooLarge` or `.fieldTooLong`.
     public static func frameBytes(
-        _ message: Message, layout: UInt8 = version, bodyBytesMax: Int = Frame.defaultBodyBytesMax
+        _ message: Message, bodyBytesMax: Int = Frame.defaultBodyBytesMax
     ) throws(WireError) -> Int {
         if case .snapshotChunk(let chunk) = message.body, chunk.fileDigest.count > digestBytesMax {
             throw .fieldTooLong(
                 field: "snapshotChunk.fileDigest", bytes: chunk.fileDigest.count, bytesMax: digestBytesMax)
         }
-        let size = encodedBytes(message, layout: layout)
+        let size = encodedBytes(message)
         guard size <= bodyBytesMax else { throw .frameTooLarge(bytes: size, bytesMax: bodyBytesMax) }
         return Frame.headerBytes + size
     }
 
     /// Encodes a message as a frame into memory of exactly `frameBytes` bytes.
-    public static func encodeFrame(
-        _ message: Message, layout: UInt8 = version, into frame: UnsafeMutableRawBufferPointer
-    ) {
-        encode(message, layout: layout, into: UnsafeMutableRawBufferPointer(rebasing: frame[Frame.headerBytes...]))
+    public static func encodeFrame(_ message: Message, into frame: UnsafeMutableRawBufferPointer) {
+        encode(message, into: UnsafeMutableRawBufferPointer(rebasing: frame[Frame.headerBytes...]))
         Frame.seal(frame)
     }
 
@@ -88,11 +76,11 @@ public enum MessageCodec {
     ///
     /// - Throws: `.frameTooLarge` or `.fieldTooLong`.
     public static func frame(
-        _ message: Message, layout: UInt8 = version, bodyBytesMax: Int = Frame.defaultBodyBytesMax
+        _ message: Message, bodyBytesMax: Int = Frame.defaultBodyBytesMax
     ) throws(WireError) -> [UInt8] {
-        let size = try frameBytes(message, layout: layout, bodyBytesMax: bodyBytesMax)
+        let size = try frameBytes(message, bodyBytesMax: bodyBytesMax)
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
-            encodeFrame(message, layout: layout, into: UnsafeMutableRawBufferPointer(buffer))
+            encodeFrame(message, into: UnsafeMutableRawBufferPointer(buffer))
             initialized = size
         }
     }
@@ -100,21 +88,21 @@ public enum MessageCodec {
     /// Encodes a message without a frame header.
     ///
     /// - Throws: `.frameTooLarge` (at `Frame.largestBodyBytesMax`) or `.fieldTooLong`.
-    public static func encode(_ message: Message, layout: UInt8 = version) throws(WireError) -> [UInt8] {
-        _ = try frameBytes(message, layout: layout, bodyBytesMax: Frame.largestBodyBytesMax)
-        return bytes(of: message, layout: layout)
+    public static func encode(_ message: Message) throws(WireError) -> [UInt8] {
+        _ = try frameBytes(message, bodyBytesMax: Frame.largestBodyBytesMax)
+        return bytes(of: message)
     }
 
     /// Encodes a message that `frameBytes` has accepted, without a frame header.
-    static func bytes(of message: Message, layout: UInt8) -> [UInt8] {
-        let size = encodedBytes(message, layout: layout)
+    static func bytes(of message: Message) -> [UInt8] {
+        let size = encodedBytes(message)
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
-            encode(message, layout: layout, into: UnsafeMutableRawBufferPointer(buffer))
+            encode(message, into: UnsafeMutableRawBufferPointer(buffer))
             initialized = size
         }
     }
 
-    private static func bodyBytes(_ body: MessageBody, layout: UInt8) -> Int {
+    private static func bodyBytes(_ body: MessageBody) -> Int {
         switch body {
         case .preVoteRequest, .voteRequest: return positionBytes + 1
         case .preVoteReply, .voteReply: return 1
@@ -130,13 +118,11 @@ public enum MessageCodec {
         case .heartbeat(let heartbeat):
             let silentBytes = 1 + (heartbeat.silentMembers.map { 4 + 8 * $0.count } ?? 0)
             let stalledBytes = 4 + stalledMemberBytes * heartbeat.stalledMembers.count
-            let memberBytes = (layout >= 6 ? silentBytes : 0) + (layout >= 7 ? stalledBytes : 0)
-            let voterBytes = layout >= 8 ? 4 + nodePairBytes * heartbeat.disconnectedPairs.count + 8 : 0
-            return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0) + memberBytes + voterBytes
+            let pairBytes = 4 + nodePairBytes * heartbeat.disconnectedPairs.count
+            return 8 + 8 + 8 + stateBytes + 8 + silentBytes + stalledBytes + pairBytes + 8
         case .heartbeatReply(let reply):
-            let laterBytes = (layout >= 5 ? 16 : 0) + (layout >= 7 ? 10 : 0)
-            let peerBytes = layout >= 8 ? 4 + 8 * reply.disconnectedPeers.count : 0
-            return 8 + 2 + 8 + 1 + 8 + laterBytes + peerBytes
+            let peerBytes = 4 + 8 * reply.disconnectedPeers.count
+            return 8 + 2 + 8 + 1 + 8 + stateBytes + workReportBytes + peerBytes
         case .forward(let request):
             var total = 4 + request.proposals.count * proposalFixedBytes
             for proposal in request.proposals { total += proposal.payload.count }

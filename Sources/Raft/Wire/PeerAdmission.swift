@@ -83,7 +83,7 @@ public struct PeerAdmission: Hashable, Sendable {
         if hello.to != nodeID { return .otherNode }
         if hello.from == nodeID { return .ownID }
         if listsOtherMembers(hello) { return .otherMembers }
-        return refusal(of: hello.from, hello.incarnation, hello.claim, version: hello.versions.upperBound)
+        return refusal(of: hello.from, hello.incarnation, hello.claim)
     }
 
     /// Whether the peer wants to bootstrap with other members than this node. The two must not vote for each other: a
@@ -105,21 +105,16 @@ public struct PeerAdmission: Hashable, Sendable {
     /// Returns the reason to reject the peer of an outbound connection, or nil to accept it. Both directions use the
     /// same rules.
     public func refusal(of welcome: Welcome) -> HandshakeRefusal.Reason? {
-        refusal(of: welcome.from, welcome.incarnation, welcome.claim, version: welcome.protocolVersion)
+        refusal(of: welcome.from, welcome.incarnation, welcome.claim)
     }
 
-    private func refusal(
-        of peer: NodeID, _ incarnation: UInt64, _ claim: ClusterClaim, version: UInt16
-    ) -> HandshakeRefusal.Reason? {
+    private func refusal(of peer: NodeID, _ incarnation: UInt64, _ claim: ClusterClaim) -> HandshakeRefusal.Reason? {
         let byMembership = refusal(of: peer, incarnation: incarnation)
         switch clusterMatch(of: peer, incarnation: incarnation, claim: claim) {
         case .foreign: return .otherCluster
         case .proven: return byMembership
         case .unproven: break
         }
-        // A peer on an older protocol sends no claim, and cannot be a member of a cluster that has an identity. It
-        // would stop on any permanent refusal without checking the proof, so it gets `otherVersion` instead.
-        guard version >= Hello.claimsVersion else { return identity == 0 ? byMembership : .otherVersion }
         // A cluster shows its identity to its own voters only together with their incarnations. The peer has not
         // recorded this voter's, so it belongs to a different cluster.
         if claim.identity != 0, configuration.isVoter(nodeID) { return .otherCluster }

@@ -13,7 +13,7 @@ public struct SendQueue {
     /// The next frame to send.
     public struct Outgoing {
         fileprivate enum Content {
-            case message(Message, layout: UInt8)
+            case message(Message)
             case fragment(Fragment)
         }
         fileprivate let content: Content
@@ -24,7 +24,7 @@ public struct SendQueue {
         /// Encodes the frame into memory of exactly `frameBytes` bytes.
         public func encode(into frame: UnsafeMutableRawBufferPointer) {
             switch content {
-            case .message(let message, let layout): MessageCodec.encodeFrame(message, layout: layout, into: frame)
+            case .message(let message): MessageCodec.encodeFrame(message, into: frame)
             case .fragment(let fragment): fragment.encodeFrame(into: frame)
             }
         }
@@ -54,8 +54,6 @@ public struct SendQueue {
         }
     }
 
-    private let layout: UInt8
-    private let sendsFragments: Bool
     private let messageBytesMax: Int
     private let bytesMax: Int
     private var overtaking = Lane()
@@ -71,12 +69,7 @@ public struct SendQueue {
     private var oldestTerm = Term.zero
 
     /// - Parameter bytesMax: The limit for the overtaking messages, and separately for the others.
-    public init(
-        protocolVersion: UInt16 = Hello.protocolVersion, messageBytesMax: Int = Frame.defaultBodyBytesMax,
-        bytesMax: Int = .max
-    ) {
-        layout = MessageCodec.layout(protocolVersion: protocolVersion)
-        sendsFragments = protocolVersion >= Hello.fragmentsVersion
+    public init(messageBytesMax: Int = Frame.defaultBodyBytesMax, bytesMax: Int = .max) {
         self.messageBytesMax = messageBytesMax
         self.bytesMax = bytesMax
     }
@@ -91,7 +84,7 @@ public struct SendQueue {
 
     /// Adds a message, and returns how many were dropped: this one if the queue is full, or those that it made obsolete.
     public mutating func add(_ message: Message) throws(WireError) -> Int {
-        let frameBytes = try MessageCodec.frameBytes(message, layout: layout, bodyBytesMax: messageBytesMax)
+        let frameBytes = try MessageCodec.frameBytes(message, bodyBytesMax: messageBytesMax)
         var message = message
         var overtakes = hasBacklog
         if message.term != heartbeat?.message.term { heartbeat = nil }
@@ -140,9 +133,9 @@ public struct SendQueue {
         if let waiting = overtaking.popFirst() { return whole(waiting) }
         if partial == nil {
             guard let waiting = ordered.popFirst() else { return nil }
-            guard sendsFragments, waiting.frameBytes > Fragment.dataBytesMax else { return whole(waiting) }
+            guard waiting.frameBytes > Fragment.dataBytesMax else { return whole(waiting) }
             splitMessages &+= 1
-            let encoded = MessageCodec.bytes(of: waiting.message, layout: layout)
+            let encoded = MessageCodec.bytes(of: waiting.message)
             partial = (Fragment(number: splitMessages, message: encoded), waiting.message.term)
             isHeartbeatDue = false
         }
@@ -158,6 +151,6 @@ public struct SendQueue {
     }
 
     private func whole(_ waiting: Waiting) -> Outgoing {
-        Outgoing(content: .message(waiting.message, layout: layout), frameBytes: waiting.frameBytes, endsMessage: true)
+        Outgoing(content: .message(waiting.message), frameBytes: waiting.frameBytes, endsMessage: true)
     }
 }

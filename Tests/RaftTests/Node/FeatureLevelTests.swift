@@ -59,6 +59,21 @@ import Testing
         #expect(cluster.failures.count == 1)
     }
 
+    @Test func aRemovedOlderNodeIgnoresTheLevelThatRisesWithoutIt() throws {
+        let fixture = NodeFixture(initialConfiguration: Configuration(voters: [NodeID(1), NodeID(2)]))
+        try fixture.start(1)
+        fixture.core.featureLevelMax = 0
+        try fixture.start(2)
+        let leader = try fixture.runUntilSettled()
+        if leader == 2 { try fixture.node(2).transferLeadership(to: NodeID(1)) }
+        fixture.run(1_000)
+        _ = try fixture.change(MembershipChange(remove: [NodeID(2)]), on: 1)
+        fixture.run(1_000)
+        let removed = try fixture.host(2)
+        #expect(removed.committed.last?.featureLevel == 1)
+        #expect(removed.failures == [])
+    }
+
     @Test func noEntryUsesTheDictionaryUntilEveryMemberKnowsIt() throws {
         var options = ListCluster.Options()
         options.olderBuilds = [NodeID(3)]

@@ -4,8 +4,6 @@ import Testing
 
 /// Sends a snapshot of real size over a modelled connection, on virtual time.
 @Suite struct SnapshotLinkTests {
-    enum Versions: CaseIterable { case current, legacyReceiver, legacySender }
-
     /// A connection with a limited rate and an unlimited buffer, between a sender's window and a real receiver.
     private struct Transfer {
         static let step: UInt64 = 10_000_000
@@ -13,7 +11,6 @@ import Testing
 
         var size: UInt64 = 21 << 20
         var bytesPerSecond: UInt64
-        var versions = Versions.current
         /// The numbers of the messages that are lost, and of those after which the connection stalls for 2.5 s.
         var lost: Set<Int> = []
         var stalling: Set<Int> = []
@@ -34,7 +31,7 @@ import Testing
 
         func finished() -> Transfer {
             var transfer = self
-            if versions == .legacySender { transfer.runLegacySender() } else { transfer.runSender() }
+            transfer.runSender()
             #expect(transfer.storedBytes == size)
             return transfer
         }
@@ -48,21 +45,6 @@ import Testing
                     send(chunk)
                 }
                 if let probe = window.takeProbe(afterNanoseconds: Self.second, nowNanoseconds: now) { send(probe) }
-            }
-        }
-
-        /// Release 0.3.0 sends the chunk at each newly requested offset, and repeats it every second.
-        private mutating func runLegacySender() {
-            var wanted: UInt64 = 0
-            var due: UInt64 = 0
-            while let arrived = advance() {
-                for reply in arrived where reply.nextOffsetBytes != wanted {
-                    wanted = reply.nextOffsetBytes
-                    due = now
-                }
-                guard now >= due else { continue }
-                send(wanted..<min(wanted + 512 << 10, size))
-                due = now + Self.second
             }
         }
 
@@ -80,7 +62,6 @@ import Testing
         private mutating func advance() -> [SnapshotReply]? {
             now += Self.step
             for action in exchange(&actions, with: []) { perform(action) }
-            actions += receiver.tick(nowNanoseconds: now)
             while let first = chunks.first, first.arrival <= now { receive(chunks.removeFirst().range) }
             let arrived = replies.prefix { $0.arrival <= now }.map(\.reply)
             replies.removeFirst(arrived.count)
@@ -88,15 +69,13 @@ import Testing
         }
 
         private mutating func receive(_ range: Range<UInt64>) {
-            if versions == .legacyReceiver, receiver.incoming?.storing == true { return }
             let bytes = [UInt8](unsafeUninitializedCapacity: range.count) { buffer, count in
                 UnsafeMutableRawBufferPointer(buffer).initializeMemory(as: UInt8.self, repeating: 0)
                 count = range.count
             }
-            var chunk = SnapshotChunk(
+            let chunk = SnapshotChunk(
                 position: LogPosition(index: LogIndex(9), term: Term(1)), identifier: 1, offsetBytes: range.lowerBound,
                 totalBytes: size, checksum: Checksum.crc32c(bytes), fileDigest: [], bytes: bytes)
-            chunk.isLegacy = versions == .legacySender
             actions += receiver.chunk(
                 chunk, from: NodeID(1), commit: .zero, applied: .zero, formats: 1...1, hasDiskSpace: true)
         }
@@ -107,18 +86,17 @@ import Testing
                 #expect(chunk.offsetBytes == storedBytes)
                 storedBytes += UInt64(chunk.bytes.count)
                 actions += receiver.stored(identifier: 1, nextOffsetBytes: storedBytes, problem: nil)
-            case .reply(_, var reply):
-                reply.isLegacy = versions == .legacyReceiver
+            case .reply(_, let reply):
                 replies.append((now + 3 * Self.step, reply))
             default: Issue.record("unexpected: \(action)")
             }
         }
     }
 
-    @Test(arguments: Versions.allCases) func `at 3 Mbit/s a snapshot is sent about once`(versions: Versions) {
-        let transfer = Transfer(bytesPerSecond: 375_000, versions: versions).finished()
+    @Test func `at 3 Mbit/s a snapshot is sent about once`() {
+        let transfer = Transfer(bytesPerSecond: 375_000).finished()
         #expect(transfer.overhead < 1.05)
-        #expect(transfer.rate > (versions == .current ? 0.95 : 0.7) * 375_000)
+        #expect(transfer.rate > 0.95 * 375_000)
     }
 
     @Test func `a heartbeat waits less than an election timeout behind chunks`() {
@@ -130,13 +108,13 @@ import Testing
         #expect(transfer.rate > Double(30 << 20))
     }
 
-    @Test(arguments: Versions.allCases) func `a stalled connection repeats no chunk`(versions: Versions) {
-        let transfer = Transfer(bytesPerSecond: 2 << 20, versions: versions, stalling: [5, 15, 25]).finished()
+    @Test func `a stalled connection repeats no chunk`() {
+        let transfer = Transfer(bytesPerSecond: 2 << 20, stalling: [5, 15, 25]).finished()
         #expect(transfer.overhead < 1.0001)
     }
 
-    @Test(arguments: Versions.allCases) func `lost chunks are repeated`(versions: Versions) {
-        let transfer = Transfer(bytesPerSecond: 2 << 20, versions: versions, lost: [1, 9, 10, 20]).finished()
+    @Test func `lost chunks are repeated`() {
+        let transfer = Transfer(bytesPerSecond: 2 << 20, lost: [1, 9, 10, 20]).finished()
         #expect(transfer.overhead < 1.2)
     }
 }

@@ -69,10 +69,8 @@ import Testing
         _ sender: inout SnapshotSender, _ next: UInt64, installed: Bool = false, refused: Bool = false,
         identifier: UInt64 = 1, now: UInt64 = 0
     ) -> [String] {
-        var reply = SnapshotReply(
+        let reply = SnapshotReply(
             identifier: identifier, nextOffsetBytes: next, installed: installed, refused: refused)
-        // One chunk at a time keeps these dialogues short. `SnapshotLinkTests` covers the window.
-        reply.isLegacy = true
         return describe(sender.reply(from: Self.peer, reply, nowNanoseconds: now))
     }
     private func tick(
@@ -83,15 +81,19 @@ import Testing
     /// Returns a sender that has sent the last chunk and received its acknowledgement.
     private func allSent() -> SnapshotSender {
         var sender = startedSender()
-        for offset in stride(from: 0, to: 100, by: 10) {
-            #expect(wasRead(&sender, offset) == ["send \(offset)"])
-            let next = offset + 10
-            #expect(receiveReply(&sender, UInt64(next)) == (next < 100 ? ["read \(next)+10"] : []))
+        #expect(wasRead(&sender, 0) == ["send 0"])
+        #expect(receiveReply(&sender, 10) == ["read 10+10"])
+        // From the first reply on, the next chunk is read without waiting for an acknowledgement.
+        for offset in stride(from: 10, to: 90, by: 10) {
+            #expect(wasRead(&sender, offset) == ["send \(offset)", "read \(offset + 10)+10"])
+            #expect(receiveReply(&sender, UInt64(offset + 10)) == [])
         }
+        #expect(wasRead(&sender, 90) == ["send 90"])
+        #expect(receiveReply(&sender, 100) == [])
         return sender
     }
 
-    @Test func `each chunk is sent on request, and completion is reported to the core`() {
+    @Test func `each chunk is sent once, and completion is reported to the core`() {
         var sender = allSent()
         #expect(receiveReply(&sender, 100, installed: true) == ["finished 50", "discard"])
         #expect(
@@ -150,7 +152,8 @@ import Testing
         #expect(wasRead(&sender, 0) == ["send 0"])
         #expect(receiveReply(&sender, 10) == ["read 10+10"])
         #expect(receiveReply(&sender, 10) == [])
-        #expect(wasRead(&sender, 10) == ["send 10"])
+        #expect(wasRead(&sender, 10) == ["send 10", "read 20+10"])
+        #expect(wasRead(&sender, 20) == ["send 20"])
         #expect(receiveReply(&sender, 10) == [], "the chunk was already sent")
     }
 
@@ -169,6 +172,7 @@ import Testing
         _ = wasRead(&sender, 0)
         _ = receiveReply(&sender, 10)
         _ = wasRead(&sender, 10)
+        _ = wasRead(&sender, 20)
         #expect(receiveReply(&sender, 0) == [], "this could be a delayed reply")
         #expect(tick(&sender, Self.second) == ["read 10+1"])
         _ = wasRead(&sender, 10)
@@ -208,6 +212,7 @@ import Testing
         _ = wasRead(&sender, 0)
         _ = receiveReply(&sender, 10)
         _ = wasRead(&sender, 10)
+        _ = wasRead(&sender, 20)
         #expect(tick(&sender, 1, silent: true) == ["finished nil"])
         #expect(start(&sender, base: 50, now: 2) == ["read 0+10"], "no second copy, no waiting")
         #expect(sender.heldIndex == LogIndex(50))

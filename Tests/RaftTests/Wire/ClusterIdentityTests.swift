@@ -76,14 +76,9 @@ import Testing
         #expect(dial(node(2, of: 900, isBound: false), node(1, of: 100, hasIdentity: hasIdentity)) == .dismissed)
     }
 
-    @Test func `final refusals are neither trusted from nor sent to another cluster's older build`() {
+    @Test func `a final refusal without a proof does not stop a member`() {
         let member = node(1, of: 100)
         #expect(!member.isDismissed(by: HandshakeRefusal(reason: .removed, from: NodeID(2)), proof: nil))
-        for id: UInt64 in [2, 9] {
-            let hello = Hello(
-                clusterID: WireNode.cluster, from: NodeID(id), to: NodeID(1), incarnation: 7, versions: 2...3)
-            #expect(member.refusal(of: hello) == .otherVersion)
-        }
     }
 
     @Test func `the identity survives changes, and the encoding without one is unchanged`() throws {

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// Tests the encoding of handshake frames and version negotiation.
+/// Tests the encoding of handshake frames.
 @Suite("Handshake")
 struct HandshakeTests {
     static let cluster = [UInt8](1...16)
@@ -20,7 +20,7 @@ struct HandshakeTests {
             .present([KnownRun(node: NodeID(3), incarnation: 4, run: RunMark(number: 5, mark: .max))]),
             .hello(HandshakeTests.hello),
             .hello(Hello(clusterID: HandshakeTests.cluster, from: NodeID(3), to: NodeID(4))),
-            .welcome(Welcome(from: NodeID(.max), incarnation: 5, protocolVersion: 3)),
+            .welcome(Welcome(from: NodeID(.max), incarnation: 5)),
             .welcome(
                 Welcome(from: NodeID(2), knownRuns: [RunMark(number: .max, mark: 1), RunMark(number: 2, mark: 3)])),
         ]
@@ -58,12 +58,12 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a hello of a version with other fields is recognised whatever follows the version")
-    func otherVersion() {
+    @Test("a hello of an older version is recognised whatever follows the version", arguments: [1, 3, 8])
+    func otherVersion(version: UInt8) {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
-        bytes[9] = 1
+        bytes[9] = version
         for length in 11...bytes.count {
-            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 9)) {
+            #expect(throws: WireError.protocolVersion(theirs: UInt16(version), ours: 9)) {
                 try HandshakeTests.decode(Array(bytes[..<length]) + [1, 2, 3])
             }
         }
@@ -72,7 +72,7 @@ struct HandshakeTests {
     @Test("the bytes of a hello are those of the documented format")
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
-        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [9, 0, 3, 0] + HandshakeTests.cluster
+        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [9, 0, 9, 0] + HandshakeTests.cluster
         let fields: [[UInt8]] = [[1], zeros, [2], zeros, [77], zeros, [17, 0], Array("host.example:7001".utf8)]
         let tail = Array(fields.joined())
         let run = [5] + zeros + [6] + zeros
@@ -81,42 +81,21 @@ struct HandshakeTests {
         #expect(ControlFrame.hello(HandshakeTests.hello).encode() == expected)
     }
 
-    @Test("handshake frames of protocol version 3 carry no runs")
-    func withoutRuns() throws {
-        var older = HandshakeTests.hello
-        older.versions = 2...3
-        older.run = .none
-        older.claim = .none
-        let bytes = ControlFrame.hello(older).encode()
-        #expect(bytes.count == 55 + 17)
-        #expect(try HandshakeTests.decode(bytes) == .hello(older))
-        #expect(ControlFrame.welcome(Welcome(from: NodeID(1), protocolVersion: 3)).encode().count == 19)
+    @Test("the bytes of a welcome are those of the documented format")
+    func knownWelcomeBytes() {
+        let welcome = Welcome(
+            from: NodeID(2), incarnation: 3, knownRuns: [RunMark(number: 4, mark: 5)], claim: HandshakeTests.hello.claim
+        )
+        let fields: [[UInt8]] = [[0xF1], WireSamples.words(2, 3), [9, 0, 1], WireSamples.words(4, 5, 8, 9)]
+        #expect(ControlFrame.welcome(welcome).encode() == Array(fields.joined()))
     }
 
-    @Test("the first release is reached with protocol version 3, and earlier builds are not supported")
-    func firstRelease() {
-        var older = HandshakeTests.hello
-        older.versions = 2...3
-        #expect(older.commonVersion(Hello.protocolVersions) == 3)
-        #expect(HandshakeTests.hello.commonVersion(older.versions) == 3)
-        older.versions = 2...2
-        #expect(older.commonVersion(Hello.protocolVersions) == nil)
-    }
-
-    @Test("a later build may append fields to its hello, and the newest common version is used")
+    @Test("a later build may append fields to its hello")
     func laterVersion() throws {
         var later = HandshakeTests.hello
-        later.versions = 2...10
+        later.versions = 9...10
         let bytes = ControlFrame.hello(later).encode()
         #expect(try HandshakeTests.decode(bytes + [1, 2, 3]) == .hello(later))
-        #expect(later.commonVersion(2...2) == 2)
-        #expect(later.commonVersion(1...5) == 5)
-        #expect(later.commonVersion(10...12) == 10)
-        #expect(later.commonVersion(11...12) == nil)
-        later.versions = 3...10
-        #expect(later.commonVersion(Hello.protocolVersions) == 9)
-        later.versions = 10...10
-        #expect(later.commonVersion(Hello.protocolVersions) == nil)
     }
 
     @Test("an inverted version range and an oversized or non-UTF-8 address are errors that name the field")

@@ -142,20 +142,40 @@ struct HostilePeerTests {
         await node.transport.stop()
     }
 
-    @Test("another protocol version is refused with this node's version")
-    func otherVersion() async throws {
+    @Test(
+        "a dialer without version 9 gets the short refusal, which every version reads",
+        arguments: [2...3, 3...8, 10...11])
+    func otherVersion(versions: ClosedRange<UInt16>) async throws {
         let node = try await WireNode(1, peers: [2: 1])
-        var hello = ControlFrame.hello(
-            Hello(clusterID: WireNode.cluster, from: NodeID(2), to: NodeID(1))
-        ).encode()
-        hello[9] = 1
+        let hello = Hello(clusterID: WireNode.cluster, from: NodeID(2), to: NodeID(1), versions: versions)
         let scripted = ScriptedPeer()
-        send(try Frame.encode(hello), on: try await scripted.dial(port: node.port))
+        send(try Frame.encode(ControlFrame.hello(hello).encode()), on: try await scripted.dial(port: node.port))
         try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
-        let refusal = ControlFrame.refusal(
-            HandshakeRefusal(reason: .otherVersion, from: NodeID(1), protocolVersion: Hello.protocolVersion))
-        #expect(scripted.received.elements == (try Frame.encode(refusal.encode())))
+        #expect(scripted.received.elements == (try Frame.encode([0xF2, 3, 9, 0] + WireSamples.words(1))))
         await node.transport.stop()
+    }
+
+    @Test("a dialer that also has other versions is welcomed with version 9", arguments: [3...9, 9...10])
+    func commonVersion(versions: ClosedRange<UInt16>) async throws {
+        let node = try await WireNode(1, peers: [2: 1])
+        let hello = Hello(clusterID: WireNode.cluster, from: NodeID(2), to: NodeID(1), versions: versions)
+        let scripted = ScriptedPeer()
+        send(try Frame.encode(ControlFrame.hello(hello).encode()), on: try await scripted.dial(port: node.port))
+        let welcome = try Frame.encode(ControlFrame.welcome(Welcome(from: NodeID(1), protocolVersion: 9)).encode())
+        #expect(try await scripted.received.wait(for: "the welcome") { $0.count >= welcome.count } == welcome)
+        await node.transport.stop()
+    }
+
+    @Test("the short refusal of an older listener is reported with both versions")
+    func olderListener() async throws {
+        let scripted = ScriptedPeer(response: try Frame.encode([0xF2, 3, 8, 0] + WireSamples.words(2)))
+        let listener = try await scripted.listen()
+        let node = try await WireNode(1, peers: [2: try #require(listener.localAddress?.port)])
+        let refusal = HandshakeRefusal(reason: .otherVersion, from: NodeID(2), protocolVersion: 8)
+        try await node.event(.refused(NodeID(2), refusal))
+        #expect("\(refusal)".contains("speaks protocol version 8, but this node speaks 9"))
+        await node.transport.stop()
+        try await listener.close()
     }
 
     @Test("a message with a false sender or recipient closes the connection, but earlier ones are delivered")

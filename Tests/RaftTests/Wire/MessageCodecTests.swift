@@ -41,72 +41,48 @@ struct MessageCodecTests {
         #expect(try MessageCodec.encode(message) == expected)
     }
 
-    @Test("layout 3 encodes only its own fields and can be decoded")
-    func layoutBefore() throws {
-        let reply = HeartbeatReply(
-            round: 7, featureLevelMax: 1, matched: LogIndex(9), isRejectingEntries: true, storageIsLow: true,
-            promiseNanoseconds: 5)
-        let bodies: [(MessageBody, bytes: Int)] = [
-            (.heartbeat(Heartbeat(commit: LogIndex(1), round: 2, sent: LogIndex(3))), 58),
-            (.heartbeatReply(reply), 61),
-            (.voteReply(VoteReply(granted: false, isRemoved: true)), 35),
-            (.preVoteReply(VoteReply(granted: true)), 35),
-        ]
-        for (body, count) in bodies {
-            let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), incarnation: 4, body: body)
-            let bytes = try MessageCodec.encode(message, layout: 3)
-            #expect(bytes.count == count && bytes[1] == 3)
-            #expect(MessageCodec.encodedBytes(message, layout: 3) == count)
-            #expect(try MessageCodec.decode(bytes) == message)
-            if case .voteReply = body {
-                #expect(throws: WireError.invalidValue(field: "granted", value: 4)) {
-                    try MessageCodec.decode(Array(bytes.dropLast()) + [4])
-                }
-            }
-        }
-        #expect(MessageCodec.layout(protocolVersion: 3) == 3)
-        #expect(MessageCodec.layout(protocolVersion: 4) == 4)
-        let state = StateChecksum(index: LogIndex(8), digestPrefix: 9)
-        let marked = RaftMessage(
-            from: NodeID(1), to: NodeID(2), term: Term(3),
-            body: .heartbeat(Heartbeat(commit: LogIndex(1), round: 2, sent: LogIndex(3), state: state)))
-        let bytes = try MessageCodec.encode(marked, layout: 3)
-        #expect(bytes.count == 58)
-        guard case .heartbeat(let heartbeat) = try MessageCodec.decode(bytes).body else {
-            Issue.record("the decoded message is not a heartbeat")
-            return
-        }
-        #expect(heartbeat.sent == LogIndex(3) && heartbeat.state == .none)
+    private func bodyBytes(_ body: MessageBody) throws -> [UInt8] {
+        let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), body: body)
+        return Array(try MessageCodec.encode(message).dropFirst(34))
     }
 
-    @Test("layout 4, which protocol versions 4 and 5 use, has no fields for the majority's digest")
-    func layoutWithoutMajority() throws {
-        #expect([5, 6].map { MessageCodec.layout(protocolVersion: $0) } == [4, 5])
-        let state = StateChecksum(index: LogIndex(8), digestPrefix: 9)
-        let bodies: [(sent: MessageBody, received: MessageBody, bytes: Int)] = [
-            (
-                .heartbeat(Heartbeat(commit: .zero, round: 2, state: state, majorityDigestIndex: LogIndex(7))),
-                .heartbeat(Heartbeat(commit: .zero, round: 2, state: state)), 74
-            ),
-            (.heartbeatReply(HeartbeatReply(round: 2, state: state)), .heartbeatReply(HeartbeatReply(round: 2)), 61),
+    @Test("the bytes of a heartbeat are those of the documented format")
+    func knownHeartbeatBytes() throws {
+        var heartbeat = Heartbeat(
+            commit: LogIndex(1), round: 2, sent: LogIndex(3), state: StateChecksum(index: LogIndex(4), digestPrefix: 5),
+            majorityDigestIndex: LogIndex(6))
+        heartbeat.silentMembers = [NodeID(7)]
+        heartbeat.stalledMembers = [StalledMember(id: NodeID(8), cause: .apply)]
+        heartbeat.disconnectedPairs = [NodePair(NodeID(9), NodeID(10))]
+        heartbeat.laggingIndex = LogIndex(11)
+        let one: [UInt8] = [1, 0, 0, 0]
+        let fields: [[UInt8]] = [
+            WireSamples.words(1, 2, 3, 4, 5, 6), [1], one, WireSamples.words(7), one, WireSamples.words(8), [2], one,
+            WireSamples.words(9, 10, 11),
         ]
-        for (sent, received, count) in bodies {
-            let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), body: sent)
-            let bytes = try MessageCodec.encode(message, layout: 4)
-            #expect(try bytes.count == count && MessageCodec.decode(bytes).body == received)
-        }
+        #expect(try bodyBytes(.heartbeat(heartbeat)) == Array(fields.joined()))
     }
 
-    @Test("the silent members are sent from protocol version 7 on")
-    func silentMembers() throws {
-        var heartbeat = Heartbeat(commit: .zero, round: 2)
-        let older = MessageBody.heartbeat(heartbeat)
-        heartbeat.silentMembers = [NodeID(3), NodeID(9)]
-        let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), body: .heartbeat(heartbeat))
-        for (version, body, count) in [(UInt16(6), older, 82), (7, message.body, 103)] {
-            let bytes = try MessageCodec.encode(message, layout: MessageCodec.layout(protocolVersion: version))
-            #expect(try bytes.count == count && MessageCodec.decode(bytes).body == body)
-        }
+    @Test("the bytes of a heartbeat reply are those of the documented format")
+    func knownHeartbeatReplyBytes() throws {
+        var reply = HeartbeatReply(
+            round: 1, featureLevelMax: 17, matched: LogIndex(3), storageIsLow: true, promiseNanoseconds: 4,
+            state: StateChecksum(index: LogIndex(5), digestPrefix: 6),
+            work: WorkReport(writeTicks: 7, applyTicks: 8, stall: .apply, hasResigned: true))
+        reply.disconnectedPeers = [NodeID(9)]
+        let fields: [[UInt8]] = [
+            WireSamples.words(1), [17, 0], WireSamples.words(3), [2], WireSamples.words(4, 5, 6),
+            [7, 0, 0, 0, 8, 0, 0, 0, 2, 1], [1, 0, 0, 0], WireSamples.words(9),
+        ]
+        #expect(try bodyBytes(.heartbeatReply(reply)) == Array(fields.joined()))
+    }
+
+    @Test("an unknown flag in a vote reply is an error")
+    func unknownFlag() throws {
+        let message = RaftMessage(
+            from: NodeID(1), to: NodeID(2), term: Term(3), body: .voteReply(VoteReply(granted: true)))
+        let bytes = Array(try MessageCodec.encode(message).dropLast())
+        #expect(throws: WireError.invalidValue(field: "granted", value: 4)) { try MessageCodec.decode(bytes + [4]) }
     }
 
     @Test("every truncation of a valid message is an error")
@@ -135,8 +111,10 @@ struct MessageCodecTests {
     func unknown() throws {
         var random = SplitMix64(seed: 5)
         var bytes = try MessageCodec.encode(WireSamples.message(kind: 7, random: &random))
-        bytes[1] = 2
-        #expect(throws: WireError.unknownVersion(2)) { try MessageCodec.decode(bytes) }
+        for layout: UInt8 in [7, 9] {
+            bytes[1] = layout
+            #expect(throws: WireError.unknownVersion(layout)) { try MessageCodec.decode(bytes) }
+        }
         for type in [UInt8(0), 17, 0xF0, 255] {
             bytes[0] = type
             #expect(throws: WireError.unknownType(type)) { try MessageCodec.decode(bytes) }
@@ -220,8 +198,7 @@ struct MessageCodecTests {
             }
             do throws(WireError) {
                 let message = try MessageCodec.decode(bytes)
-                // The corruption may have changed the layout version to an earlier one.
-                let again = try MessageCodec.encode(message, layout: bytes[1])
+                let again = try MessageCodec.encode(message)
                 if again != bytes { Issue.record("two encodings of \(message)") }
             } catch { continue }
         }

@@ -89,17 +89,15 @@ struct OutdatedDirectoryTests {
         for node in [outdated, joined, knowing] { await node.transport.stop() }
     }
 
-    @Test("neither a peer that is down nor a build without run histories blocks a node")
+    @Test("neither a peer that is down nor one without run histories blocks a node")
     func peersThatCannotAnswer() async throws {
-        var older = WireNode.quickOptions
-        older.protocolVersions = 2...3
-        let host = try await WireNode(1, peers: [:], options: older)
+        let host = try await WireNode(1, peers: [:])
         let gone = try await WireNode(9, peers: [:])
         await gone.transport.stop()
         let node = try await WireNode(
             2, incarnation: 5, peers: [1: host.port, 9: gone.port], runs: try runs(MemoryDisk()))
         try await sendUntilReceived(node, 2, to: host, 1)
-        let back = try await WireNode(3, peers: [2: node.port], options: older)
+        let back = try await WireNode(3, peers: [2: node.port])
         try await sendUntilReceived(back, 3, to: node, 2)
         #expect(persisted.elements.isEmpty)
         for node in [host, node, back] { await node.transport.stop() }

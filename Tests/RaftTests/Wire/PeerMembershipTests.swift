@@ -188,20 +188,4 @@ struct PeerMembershipTests {
         await second.transport.stop()
         await first.transport.stop()
     }
-
-    @Test("two builds use their newest common protocol version, and refuse each other if there is none")
-    func versions() async throws {
-        var later = WireNode.quickOptions
-        later.protocolVersions = 2...10
-        let host = try await WireNode(1, peers: [:])
-        let newer = try await WireNode(2, peers: [1: host.port], options: later)
-        try await newer.event(.connected(NodeID(1)))
-        #expect(try await newer.transport.statistics.first?.protocolVersion == 9)
-        await newer.transport.stop()
-        later.protocolVersions = 10...11
-        let tooNew = try await WireNode(3, peers: [1: host.port], options: later)
-        try await tooNew.event(.refused(NodeID(1), HandshakeRefusal(reason: .otherVersion, from: NodeID(1))))
-        await tooNew.transport.stop()
-        await host.transport.stop()
-    }
 }

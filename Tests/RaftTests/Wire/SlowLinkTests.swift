@@ -5,7 +5,7 @@ import Testing
 private struct SlowLink {
     private static let bytesPerTick = (4 << 20) / 100
 
-    var queue: SendQueue
+    var queue = SendQueue()
     /// What the kernel and any proxy accept ahead of the link.
     let bufferBytes: Int
     private var assembler = MessageAssembler()
@@ -15,8 +15,7 @@ private struct SlowLink {
     private var acceptedBytes = 0
     private(set) var carriedBytes = 0
 
-    init(protocolVersion: UInt16, bufferBytes: Int) {
-        queue = SendQueue(protocolVersion: protocolVersion)
+    init(bufferBytes: Int) {
         self.bufferBytes = bufferBytes
     }
 
@@ -72,14 +71,14 @@ private struct SlowCluster {
     private var completions: [(tick: Int, node: Int, input: Input)] = []
 
     /// Returns once a leader is established.
-    init(protocolVersion: UInt16 = Hello.protocolVersion, bufferBytes: Int = 256 << 10) throws {
+    init(bufferBytes: Int = 256 << 10) throws {
         let ids = (1...3).map { NodeID(UInt64($0)) }
         cores = ids.map {
             RaftCore(
                 options: CoreOptions(heartbeatTicks: 5, electionTimeoutTicks: 50), nodeID: $0,
                 configuration: Configuration(voters: ids), seed: $0.rawValue, recovered: RecoveredState())
         }
-        links = Array(repeating: SlowLink(protocolVersion: protocolVersion, bufferBytes: bufferBytes), count: 9)
+        links = Array(repeating: SlowLink(bufferBytes: bufferBytes), count: 9)
         try run(ticks: 200)
         roleChanges = 0
     }
@@ -153,13 +152,6 @@ private struct SlowCluster {
         for node in 0..<3 { try cluster.step(node, .read(ReadID(1))) }
         try cluster.run(ticks: 40)
         #expect(cluster.servedReads == 3 && cluster.appliedCommands == [0, 0, 0])
-    }
-
-    @Test func `without fragments, the same entry costs the leader its office`() throws {
-        var cluster = try SlowCluster(protocolVersion: Hello.fragmentsVersion - 1)
-        try cluster.propose(bytes: Self.entryBytes, at: try #require(cluster.leader))
-        try cluster.run(ticks: 150)
-        #expect(cluster.roleChanges > 0)
     }
 
     private static func forward(term: UInt64 = 1, filledWith byte: UInt8) -> RaftMessage {

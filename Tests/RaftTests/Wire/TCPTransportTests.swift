@@ -101,11 +101,9 @@ struct TCPTransportTests {
         await second.transport.stop()
     }
 
-    @Test("a message of several megabytes arrives whole, also at a node that knows no fragments", arguments: [6, 7])
-    func largeFrame(version: UInt16) async throws {
-        var options = WireNode.quickOptions
-        options.protocolVersions = 3...version
-        let (first, second) = try await WireNode.pair(options: options)
+    @Test("a message of several megabytes arrives whole")
+    func largeFrame() async throws {
+        let (first, second) = try await WireNode.pair()
         let payload = SplitMix64.pattern(6 << 20)
         let message = RaftMessage(
             from: NodeID(1), to: NodeID(2), term: Term(1),

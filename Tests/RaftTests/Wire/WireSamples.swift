@@ -19,6 +19,9 @@ extension SplitMix64 {
 
 /// Seeded sample messages of every kind, for the wire format tests.
 enum WireSamples {
+    /// Encodes small numbers as 64-bit fields.
+    static func words(_ values: UInt8...) -> [UInt8] { values.flatMap { [$0, 0, 0, 0, 0, 0, 0, 0] } }
+
     /// The number of message variants that `message` can produce.
     static let kinds = 19
 

@@ -72,11 +72,6 @@ public final class SimulatedCluster: @unchecked Sendable {
             addNode(id)
             node(id).isOlderBuild = options.olderBuilds.contains(id)
         }
-        guard !options.olderBuilds.isEmpty else { return }
-        network.layout = { [unowned self] from, to in
-            [from, to].contains { nodes[Int($0.rawValue)]?.isOlderBuild ?? false }
-                ? MessageCodec.versionMin : MessageCodec.version
-        }
     }
 
     /// Returns the configuration that a node bootstraps with. Initial members know each other. A node that joins later,

@@ -6,8 +6,7 @@ import Raft
 struct NodeRuns {
     /// Identifies the data directory.
     var incarnation: UInt64 = 0
-    /// One history per start, oldest first. An entry is nil if an older build ran, since older builds record no run
-    /// marks.
+    /// One history per start, oldest first. An entry is nil if that start failed.
     var histories: [RunHistory?] = []
     /// The runs of other nodes that the current process knows about.
     var peerMarks = PeerMarks()
@@ -29,11 +28,6 @@ extension SimulatedNode {
     func beginRun(incarnation: UInt64) throws(DiskError) {
         runs.incarnation = incarnation
         runs.acceptedStarts = Array(repeating: 0, count: runs.acceptedStarts.count)
-        guard !isOlderBuild else {
-            runs.peerMarks = PeerMarks()
-            runs.histories.append(nil)
-            return
-        }
         runs.peerMarks = try PeerMarks.read(disk: disk)
         runs.histories.append(try RunHistory.begin(disk: disk) { drawMark() })
     }
@@ -42,7 +36,7 @@ extension SimulatedNode {
     /// - Returns: Evidence that the sender's directory is older than this node remembers, or nil if there is none.
     func checkHandshake(from sender: SimulatedNode, incarnation: UInt64, start: UInt64) -> OutdatedDirectory? {
         let senderIndex = Int(sender.id.rawValue)
-        guard runs.acceptedStarts[senderIndex] < start, !isOlderBuild,
+        guard runs.acceptedStarts[senderIndex] < start,
             sender.runs.histories.indices.contains(Int(start) - 1),
             let history = sender.runs.histories[Int(start) - 1]
         else { return nil }
@@ -66,7 +60,6 @@ extension SimulatedNode {
     /// Returns whether this node, running or not, would detect a directory of `other` whose last run is `run` as
     /// outdated.
     func remembers(_ other: SimulatedNode, after run: RunMark) -> Bool {
-        guard !isOlderBuild else { return false }
         do {
             guard let incarnation = try LogIdentity.read(disk: other.disk)?.incarnation else { return false }
             return try PeerMarks.read(disk: disk).runs(of: other.id, incarnation: incarnation)

@@ -40,7 +40,7 @@ public final class SimulatedNode: @unchecked Sendable {
     var configurationIsStale = true
     /// The time at which `configuration` took effect on this node.
     var configurationAtNanoseconds: UInt64 = 0
-    /// Whether the node runs an older build, which has feature level 0 and the previous message layout.
+    /// Whether the node runs an older build, which has feature level 0.
     public var isOlderBuild = false
     /// Whether a committed configuration has removed this node.
     public private(set) var wasRemoved = false

@@ -33,8 +33,6 @@ public final class VirtualNetwork: @unchecked Sendable {
     private var generations: [Int]
     /// Called for every sent message, before the network decides whether to deliver it.
     var onSend: (RaftMessage) -> Void = { _ in }
-    /// Returns the message layout that the sender's and receiver's builds share. Nil if all nodes run the same build.
-    var layout: ((NodeID, NodeID) -> UInt8)?
     /// Returns whether the receiver accepts a message from the given start of the sender's process. Real nodes decide
     /// this in the connection handshake.
     var isAccepted: (RaftMessage, UInt64) -> Bool = { _, _ in true }
@@ -160,11 +158,8 @@ public final class VirtualNetwork: @unchecked Sendable {
     private func throughWireFormat(_ message: RaftMessage) -> RaftMessage {
         guard model.encodesMessages else { return message }
         do throws(WireError) {
-            let layout = layout?(message.from, message.to) ?? MessageCodec.version
-            let carried = try MessageCodec.decode(try MessageCodec.encode(message, layout: layout))
-            precondition(
-                carried == message || layout < MessageCodec.version,
-                "a message changes on its way through the wire format: \(message)")
+            let carried = try MessageCodec.decode(try MessageCodec.encode(message))
+            precondition(carried == message, "a message changes on its way through the wire format: \(message)")
             return carried
         } catch {
             preconditionFailure("a node sends what the wire format refuses: \(error)")

@@ -50,8 +50,6 @@ extension Plan {
         cluster.olderBuilds = some.isEmpty ? all : some
         let latest = max(2_000_000_000, faultsEndNanoseconds * 3 / 4)
         upgradeAtNanoseconds = random.next(below: 4) == 0 ? 0 : random.between(1_000_000_000, latest)
-        // Message layouts differ only in their encoding, so messages must be encoded.
-        cluster.network.encodesMessages = true
     }
 
     private mutating func drawTimes(_ random: inout SplitMix64) {
