@@ -145,8 +145,7 @@ public struct MemoryAPI: Sendable {
         var caller: Caller
         do {
             caller = try await authenticator.caller(in: envelope, body: request.body, client: request.client)
-            try await FleetCoordinator(operations).checkUnnamedSender(
-                of: envelope, path: request.path, body: request.body)
+            try operations.fleetView.requireNamedSender(in: envelope, path: request.path)
         } catch {
             return unrouted(APIResponse(error))
         }
@@ -177,7 +176,8 @@ public struct MemoryAPI: Sendable {
                 let request = try Self.applyingBodyLimit(of: route, to: request)
                 let caller = try authorize(authenticated, for: request, route)
                 func handle(_ caller: Caller) async throws -> APIResponse {
-                    try await route.respond(to: RouteCall(request, parameter: parameter, caller, admin, counters))
+                    let call = RouteCall(request, parameter: parameter, route.fields, caller, admin, counters)
+                    return try await route.respond(to: call)
                 }
                 // MCP routes each message of a batch by itself.
                 response =
@@ -249,6 +249,7 @@ final class RouteCall: Sendable {
     let request: APIRequest
     /// The decoded path parameter, or an empty string if the route has none.
     let parameter: String
+    let fields: RouteFields
     let query: QueryParameters
     let caller: Caller
     let admin: ClusterAdmin
@@ -257,17 +258,22 @@ final class RouteCall: Sendable {
     var operations: MemoryOperations { admin.operations }
     var coordinator: FleetCoordinator { FleetCoordinator(operations) }
 
-    init(_ request: APIRequest, parameter: String, _ caller: Caller, _ admin: ClusterAdmin, _ counters: RequestCounters)
-    {
+    init(
+        _ request: APIRequest, parameter: String, _ fields: RouteFields, _ caller: Caller, _ admin: ClusterAdmin,
+        _ counters: RequestCounters
+    ) {
         self.request = request
         self.parameter = parameter
+        self.fields = fields
         self.caller = caller
         self.admin = admin
         self.counters = counters
         query = QueryParameters(request.rawQuery)
     }
 
-    func made(by caller: Caller) -> RouteCall { RouteCall(request, parameter: parameter, caller, admin, counters) }
+    func made(by caller: Caller) -> RouteCall {
+        RouteCall(request, parameter: parameter, fields, caller, admin, counters)
+    }
 
     func body() throws(APIFailure) -> BodyFields { try BodyFields(JSONBody.json(request)) }
 }

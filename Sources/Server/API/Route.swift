@@ -28,8 +28,9 @@ struct Route: Sendable {
     var access: Access
     var optionHeaders: OptionHeaders
     private let handler: Handler
-    /// Builds the description on demand, so that a node builds no schemas unless it serves the OpenAPI document.
+    /// Builds the description on demand, so that a node builds no schemas at its start.
     let describe: @Sendable () -> RouteDescription
+    let fields: RouteFields
     private(set) var acceptsLargeBodies = false
 
     /// Declares a route. `RouteDescription` explains the parameters from `id` on.
@@ -50,6 +51,7 @@ struct Route: Sendable {
                 bodyType: bodyType, responses: responses(), responseType: responseType, traits: traits
             ).expandingTraits()
         }
+        fields = RouteFields(query: query, body: body)
         self.method = method
         self.pattern = pattern
         self.access = access

@@ -2,6 +2,30 @@ import APICodec
 import HTTPServer
 import JSON
 import Operations
+import Synchronization
+
+/// The names of the fields that a route declares. Its shapes are built once, for the first request that needs them.
+final class RouteFields: Sendable {
+    private typealias Names = (query: [String], body: [String])
+
+    private let build: @Sendable () -> Names
+    private let built = Mutex<Names?>(nil)
+
+    init(query: @escaping @Sendable () -> Shape, body: @escaping @Sendable () -> Shape?) {
+        build = { (query().names, body()?.names ?? []) }
+    }
+
+    var query: [String] { names.query }
+    var body: [String] { names.body }
+
+    private var names: Names {
+        built.withLock { built in
+            let names = built ?? build()
+            built = names
+            return names
+        }
+    }
+}
 
 /// Strict parsing for destructive requests. Unknown fields are rejected, because ignoring a condition would remove more
 /// than intended.
@@ -21,13 +45,19 @@ extension RouteCall {
         return try caller(fields).claiming(caller.name == nil ? fields.value("agent_id")?.stringValue ?? inQuery : nil)
     }
 
-    /// Checks that the request has only the listed fields, and returns its body, or an empty body if none was sent.
-    /// - Parameter refusesNull: Reject null values. A null is usually an unset variable in the client, and must not
-    ///   mean "match everything".
-    /// - Throws: A 400 failure that names an unlisted query or body field.
+    /// Checks that the request has only the fields that its route declares, and returns its body, or an empty body if
+    /// none was sent.
+    /// - Parameters:
+    ///   - alsoInQuery: Fields that some clients send in the query, although the route does not declare them there.
+    ///   - alsoInBody: The same for the body.
+    ///   - refusesNull: Reject null values. A null is usually an unset variable in the client, and must not mean "match
+    ///     everything".
+    /// - Throws: A 400 failure that names any other query or body field.
     func strictFields(
-        query inQuery: [String] = [], body inBody: [String] = [], needsBody: Bool = false, refusesNull: Bool = false
+        alsoInQuery: [String] = [], alsoInBody: [String] = [], needsBody: Bool = false, refusesNull: Bool = false
     ) throws(APIFailure) -> BodyFields {
+        let inQuery = alsoInQuery + fields.query.filter { !alsoInQuery.contains($0) }
+        let inBody = fields.body + alsoInBody
         func check(_ key: String, _ known: [String], _ location: String) throws(APIFailure) {
             guard !known.contains(key), !Self.alwaysAllowed.contains(key) else { return }
             let hint = known.isEmpty ? "" : "; valid fields: \(known.joined(separator: ", "))"

@@ -34,7 +34,7 @@ extension RouteCall {
         let shown = distinct.prefix(Self.ignoredNamesMax).map { "'\(Validation.shortened($0))'" }
         return .string(
             "ignored \(shown.joined(separator: ", "))\(distinct.count > shown.count ? " and others" : ""); valid fields "
-                + "of the \(bodies == nil ? "query" : "body"): \(known.members.map(\.name).joined(separator: ", "))")
+                + "of the \(bodies == nil ? "query" : "body"): \(known.names.joined(separator: ", "))")
     }
 }
 

@@ -17,7 +17,7 @@ enum AuditRoutes {
         Route(
             "POST", "/api/v2/signers", .write, register, id: "registerSigner", tag: .keys,
             summary: "Register an agent's public key",
-            body: ["public_key": .text.described("Ed25519, in hex."), "agent_id?": .text, "label?": .text],
+            body: ["agent_id?": .text, "label?": .text, "public_key": .text.described("Ed25519, in hex.")],
             responses: [201: ["name": .text, "public_key": .text]], traits: [.changesSettings]),
         Route(
             "GET", "/api/v2/signers/{name}", .read, signer, id: "getSigner", tag: .keys, summary: "Read a public key",
@@ -29,7 +29,7 @@ enum AuditRoutes {
     ]
 
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
+        _ = try call.strictFields()
         var auditQuery = AuditQuery()
         let query = call.query
         auditQuery.agentID = try query.text("agent_id")
@@ -83,7 +83,7 @@ enum AuditRoutes {
     }
 
     private static func register(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["agent_id", "label", "public_key"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         guard let key = [UInt8](hexadecimal: try fields.requiredText("public_key"), count: Ed25519.keyBytes) else {
             throw APIFailure.badRequest("public_key must be the 32 bytes of an Ed25519 key, as 64 hexadecimal digits")
         }

@@ -32,10 +32,6 @@ enum KeyRoutes {
             responses: [200: .either(Shapes.key, ["agent_id": .text.orNull, "id": .text.orNull])]),
     ]
 
-    private static let inputFields = [
-        "secret_sha256", "certificate_sha256", "certificate_name", "issuer_public_key", "ttl_secs",
-    ]
-
     private static func list(_ call: RouteCall) async throws -> APIResponse {
         let keys = try await call.operations.keys(call.caller)
         return try await call.response(
@@ -44,8 +40,7 @@ enum KeyRoutes {
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
-        let known = ["agent_id", "grants", "gradually", "requests_per_second", "bytes_per_second", "waiting_requests"]
-        let fields = try call.strictFields(body: known + inputFields + ["provider"], needsBody: true, refusesNull: true)
+        let fields = try call.strictFields(needsBody: true, refusesNull: true)
         var limits = AccessKey.Limits()
         limits.requestsPerSecond = try fields.optionalUnsigned("requests_per_second") ?? 0
         limits.bytesPerSecond = try fields.optionalUnsigned("bytes_per_second") ?? 0
@@ -60,7 +55,7 @@ enum KeyRoutes {
     }
 
     private static func rotate(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: inputFields + ["grace_secs"], refusesNull: true)
+        let fields = try call.strictFields(refusesNull: true)
         let made = try await call.operations.rotateKey(
             id: call.parameter, input(fields), graceSeconds: fields.optionalInteger64("grace_secs") ?? 0, call.caller)
         return response(made, call)
@@ -73,7 +68,7 @@ enum KeyRoutes {
     }
 
     private static func require(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["required"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         guard let isRequired = try fields.optionalBool("required") else { throw fields.missing("required") }
         return try await call.operations.requireKeys(isRequired, call.caller).response(
             200, ["required": .bool(isRequired)])
@@ -91,7 +86,7 @@ enum KeyRoutes {
         var input = KeyInput()
         input.ttlSeconds = try fields.optionalInteger64("ttl_secs")
         let kinds: [AccessKey.Kind] = [.secret, .certificate, .subject, .issuer]
-        for (name, kind) in zip(inputFields, kinds) {
+        for (name, kind) in zip(Shapes.credentialFields.names, kinds) {
             guard let text = try fields.optionalText(name) else { continue }
             guard input.proof == nil else {
                 throw APIFailure.badRequest("a key has only one secret or certificate, so \(name) cannot also be given")
@@ -186,11 +181,10 @@ private enum Shapes {
         "may": .list(Shape.choice(Access.all.names).named("Role")), "in": .text.described("`ops`, `ops/**` or `**`."),
     ]).named("Grant")
 
-    static let keySettings: Shape = [
-        "agent_id": .text, "provider?": IdentityProvider.shape, "requests_per_second?": .count,
-        "bytes_per_second?": .count,
-        "waiting_requests?": .count,
+    static let limits: Shape = [
+        "requests_per_second?": .count, "bytes_per_second?": .count, "waiting_requests?": .count,
     ]
+    static let provider: Shape = ["provider?": IdentityProvider.shape]
 
     /// The credential fields of a new key. If none of the first four is given, the node generates a secret.
     static let credentialFields: Shape = [
@@ -199,13 +193,13 @@ private enum Shapes {
         "ttl_secs?": .count,
     ]
 
-    static let newKey = keySettings.adding(credentialFields).adding([
-        "grants?": .list(grant).described("Required, except with `provider`."),
+    static let newKey = Shape.object([
+        "agent_id": .text, "grants?": .list(grant).described("Required, except with `provider`."),
         "gradually?": .flag.described("If this is the first key, keep allowing callers without a key."),
-    ]).named("NewKey")
+    ]).adding(limits).adding(credentialFields).adding(provider).named("NewKey")
 
-    static let key = keySettings.adding([
-        "grants": .list(grant),
+    static let key = limits.adding(provider).adding([
+        "agent_id": .text, "grants": .list(grant),
         "id": .text, "proof": .choice(["secret", "certificate", "subject", "issuer", "provider", "token"]),
         "created_at": .time,
         "expires_at": .time.orNull, "state": .choice(["valid", "expired", "revoked"]),

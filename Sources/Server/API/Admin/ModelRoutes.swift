@@ -9,13 +9,11 @@ enum ModelRoutes {
         Route(
             "PUT", "/cluster/v1/model", .admin, use, optionHeaders: .idempotency, id: "useModel", tag: .node,
             summary: "Change the cluster's embedding model",
-            body: [
+            body: Shape.object([
                 "name": .text, "force?": .flag.described("Proceed even if some members lack the model's files."),
                 "endpoint?": .text.described("The URL of an OpenAI-compatible API that serves the model."),
-                "query_prefix?": .text, "document_prefix?": .text,
-                "centre?": .flag.described("Subtract what all vectors share, for a model whose cosines are all high."),
-                "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
-            ], responses: [200: Shapes.modelChange, 202: Shapes.modelChange], traits: [.changesSettings]),
+            ]).adding(Shapes.endpointSettings), responses: [200: Shapes.modelChange, 202: Shapes.modelChange],
+            traits: [.changesSettings]),
         Route(
             "DELETE", "/cluster/v1/model", .admin, clear, optionHeaders: .idempotency, id: "clearModel", tag: .node,
             summary: "Let each node's own settings choose its embedding model", responses: [200: ["cleared": .flag]],
@@ -26,10 +24,8 @@ enum ModelRoutes {
             responses: [200: Shape.modelStatus]),
     ]
 
-    private static let endpointSettings = ["query_prefix", "document_prefix", "max_input_bytes", "centre"]
-
     private static func use(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["name", "force", "endpoint"] + endpointSettings, needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let name = try fields.requiredText("name")
         let isForced = try fields.optionalBool("force") ?? false
         let found: Stamped<ModelChange>
@@ -40,7 +36,7 @@ enum ModelRoutes {
             model.inputBytesMax = try fields.optionalUnsigned("max_input_bytes") ?? model.inputBytesMax
             let isCentred = try fields.optionalBool("centre") ?? false
             found = try await call.admin.useModel(model, isCentred: isCentred, call.caller)
-        } else if let setting = endpointSettings.first(where: { fields.present($0) != nil }) {
+        } else if let setting = Shapes.endpointSettings.names.first(where: { fields.present($0) != nil }) {
             throw APIFailure.badRequest("\(setting) applies only to an external model; also give its endpoint")
         } else {
             found = try await call.admin.useModel(name, isForced: isForced, call.caller)
@@ -111,6 +107,12 @@ enum ModelRoutes {
 }
 
 private enum Shapes {
+    static let endpointSettings: Shape = [
+        "query_prefix?": .text, "document_prefix?": .text,
+        "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
+        "centre?": .flag.described("Subtract what all vectors share, for a model whose cosines are all high."),
+    ]
+
     static let modelChange = Shape.object([
         "model": .text, "state": .choice(["done", "under way"]), "warning": .text.orNull,
     ]).named("ModelChange")

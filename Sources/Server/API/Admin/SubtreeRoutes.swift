@@ -33,7 +33,7 @@ enum SubtreeRoutes {
     }
 
     private static func set(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["pattern", "governance", "regions"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         // A null removes the value, so the body is read as it was sent.
         let body = try JSONBody.json(call.request)
         let governance = body["governance"]
@@ -52,7 +52,7 @@ enum SubtreeRoutes {
     }
 
     private static func remove(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["pattern"])
+        _ = try call.strictFields()
         guard let pattern = try call.query.text("pattern") else { throw APIFailure.badRequest("pattern is required") }
         let changed = try await call.operations.setSubtreeRule(
             for: pattern, governance: .null, regions: [], call.caller)

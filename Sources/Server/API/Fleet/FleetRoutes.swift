@@ -24,11 +24,12 @@ enum FleetRoutes {
             "POST", "/fleet/v1/shards/{name}/replace", .admin, replace, id: "replaceShard", tag: .cluster,
             summary: "Replace a shard with its restored backup",
             body: [
-                "addresses": Shapes.addresses, "key?": Shapes.key,
+                "addresses": Shapes.addresses,
+                "discard?": .flag.described("Replaces nothing, and discards the rows that the shard hides."),
                 "empty?": .flag.described("The cluster is a new one, and the shard's data is given up."),
                 "force?": .flag.described(
                     "Replaces a cluster that still responds, or a root that may not learn of it."),
-                "discard?": .flag.described("Replaces nothing, and discards the rows that the shard hides."),
+                "key?": Shapes.key,
             ], responses: [200: ["name": .text, "warnings": .texts]], traits: [.changesSettings]),
         Route(
             "DELETE", "/fleet/v1/shards/{name}", .admin, remove, id: "removeShard", tag: .cluster,
@@ -43,14 +44,14 @@ enum FleetRoutes {
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["name", "addresses"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let name = try fields.requiredText("name")
         return try await call.coordinator.foundFleet(as: name, at: fields.requiredTexts("addresses"), call.caller)
             .response(200, ["name": .string(name)])
     }
 
     private static func add(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["name", "addresses", "key", "dry_run"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let name = try fields.requiredText("name")
         return try await call.coordinator.addShard(
             name, at: fields.requiredTexts("addresses"), key: fields.optionalText("key").map(WrittenText.trimmed),
@@ -59,7 +60,7 @@ enum FleetRoutes {
     }
 
     private static func replace(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["addresses", "discard", "empty", "force", "key"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let name = call.parameter
         let addresses = try fields.requiredTexts("addresses")
         let key = try fields.optionalText("key").map(WrittenText.trimmed)
@@ -82,7 +83,7 @@ enum FleetRoutes {
     }
 
     private static func remove(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["force"])
+        _ = try call.strictFields()
         let isForced = try call.query.bool("force") == true
         return try await call.coordinator.removeShard(call.parameter, isForced: isForced, call.caller)
             .response(200, ["name": .string(call.parameter)])

@@ -31,7 +31,7 @@ enum MoveRoutes {
     private static let defaultHold = "default"
 
     private static func begin(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["pattern", "buckets", "to", "dry_run"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let request = try MoveRequest(
             pattern: fields.requiredText("pattern"), buckets: fields.optionalText("buckets"),
             to: fields.requiredText("to"))
@@ -72,7 +72,7 @@ enum MoveRoutes {
     }
 
     private static func hold(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["ttl_seconds", "name"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         guard let seconds = try fields.optionalUnsigned("ttl_seconds") else { throw fields.missing("ttl_seconds") }
         let name = try fields.optionalText("name") ?? defaultHold
         let (until, running) = try await call.coordinator.holdMoves(named: name, seconds: seconds, call.caller)
@@ -85,7 +85,7 @@ enum MoveRoutes {
     }
 
     private static func release(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["name"])
+        _ = try call.strictFields()
         let name = try call.query.text("name") ?? defaultHold
         return APIResponse(200, ["released": .bool(try await call.coordinator.releaseHold(named: name, call.caller))])
     }

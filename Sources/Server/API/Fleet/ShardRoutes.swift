@@ -25,7 +25,7 @@ enum ShardRoutes {
     ]
 
     private static func shards(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["namespace", "all"])
+        _ = try call.strictFields()
         let namespace = try call.query.text("namespace")
         let isAll = try call.query.bool("all") == true
         if isAll, namespace != nil { throw APIFailure.badRequest("give either namespace or all=true") }
@@ -36,7 +36,7 @@ enum ShardRoutes {
     }
 
     private static func owners(_ call: RouteCall) async throws -> APIResponse {
-        let namespaces = try call.strictFields(body: ["namespaces"], needsBody: true).texts("namespaces")
+        let namespaces = try call.strictFields(needsBody: true).texts("namespaces")
         let owners = try call.operations.owners(of: namespaces, call.caller)
         return APIResponse(200, ["owners": owners.map { .array($0.map(JSONValue.nullable)) } ?? .null])
     }

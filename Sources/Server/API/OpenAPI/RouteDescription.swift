@@ -1,4 +1,4 @@
-/// The parts of a route's declaration that only the OpenAPI document uses.
+/// What the OpenAPI document says about a route.
 struct RouteDescription: Sendable {
     /// The groups of operations, in display order.
     enum Tag: String, CaseIterable {

@@ -32,6 +32,9 @@ struct Shape: Sendable, ExpressibleByDictionaryLiteral {
             })
     }
 
+    /// The names of an object's fields, in the order of their declaration.
+    var names: [String] { members.map(\.name) }
+
     var json: JSONValue { name.map { Self.reference($0).json } ?? .object(keywords) }
 
     var definitions: [String: JSONValue] {

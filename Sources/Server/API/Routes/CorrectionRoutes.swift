@@ -13,9 +13,7 @@ enum CorrectionRoutes {
     ]
 
     private static func correct(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(
-            body: ["content", "title", "tier", "tags", "priority", "source", "metadata", "signature", "agent_id"],
-            needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         var input = CorrectionInput(content: try fields.requiredText("content"))
         input.title = try fields.optionalText("title")
         input.tier = try fields.optionalTier("tier")

@@ -38,7 +38,7 @@ enum ErasureRoutes {
     static let waitMillisecondsMax = 30_000
 
     private static func erase(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["wait_ms", "more"])
+        let fields = try call.strictFields()
         let found = try await call.operations.erase(
             id: call.parameter, waitMilliseconds: wait(fields.optionalUnsigned("wait_ms")),
             hasMore: fields.optionalBool("more") ?? false, call.caller)
@@ -78,7 +78,7 @@ enum ErasureRoutes {
     }
 
     private static func listErasable(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["namespace"])
+        _ = try call.strictFields()
         let found = try await call.operations.erasableIDs(in: call.query.text("namespace") ?? "", call.caller)
         let value = found.value
         let lists: JSONValue = [

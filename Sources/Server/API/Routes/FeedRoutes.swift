@@ -24,7 +24,7 @@ enum FeedRoutes {
     ]
 
     private static func page(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["after", "limit", "wait", "vectors", "region"])
+        _ = try call.strictFields()
         var query = FeedQuery()
         if let text = try call.query.text("after"), !text.isEmpty {
             guard let position = FeedPosition(text) else {
@@ -46,7 +46,7 @@ enum FeedRoutes {
     }
 
     private static func searchTerms(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["text"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let terms = try await call.operations.feedSearchTerms(fields.requiredText("text"), call.caller)
         let body: JSONValue = [
             "model": terms.embedded.map { ["name": .string($0.model)] } ?? .null,

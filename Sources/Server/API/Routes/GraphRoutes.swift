@@ -63,8 +63,7 @@ enum GraphRoutes {
     private static func unlink(_ call: RouteCall) async throws -> APIResponse {
         // Accept the extra fields of a link as it was read, such as `created_at`, because clients may send it back as
         // is.
-        let fields = try call.strictFields(
-            body: ["source_id", "target_id", "relation", "created_at", "attested", "signature"], needsBody: true)
+        let fields = try call.strictFields(alsoInBody: ["created_at", "attested", "signature"], needsBody: true)
         if fields.value("relation")?.isNull == true {
             throw APIFailure.badRequest("relation must not be null: specify one, or omit it to remove all relations")
         }

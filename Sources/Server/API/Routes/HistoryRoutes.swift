@@ -31,7 +31,7 @@ enum HistoryRoutes {
         Route(
             "PUT", "/api/v2/retention", .admin, setRetention, optionHeaders: .idempotency, id: "setRetention",
             tag: .history, summary: "Change the limits on history and the audit log",
-            body: Shapes.retention(suffix: "?"), responses: [200: Shapes.retention().adding(["warning?": .text])]),
+            body: Shapes.retentionChange, responses: [200: Shapes.retention().adding(["warning?": .text])]),
         Route(
             "DELETE", "/api/v2/pending/{id}", .approve, removeRequest, id: "removePending", tag: .history,
             summary: "Remove an approval request that has been decided",
@@ -39,7 +39,7 @@ enum HistoryRoutes {
     ]
 
     private static func history(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["before", "limit"])
+        _ = try call.strictFields()
         let found = try await call.operations.history(
             id: call.parameter, before: call.query.unsigned("before").map(UInt64.init),
             limit: call.query.unsigned("limit"), call.caller)
@@ -56,7 +56,7 @@ enum HistoryRoutes {
     }
 
     private static func revert(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(query: ["agent_id"], body: ["version", "agent_id"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         // A version is also sent as text, and with the quotes of the ETag that it was read from.
         let text = fields.value("version")?.stringValue
         let sent = text.flatMap { UInt64($0) ?? EntityTag.parse($0) }
@@ -78,7 +78,7 @@ enum HistoryRoutes {
     }
 
     private static func undoPlan(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["agent_id", "since", "namespace", "after"])
+        _ = try call.strictFields()
         guard let since = try call.query.time("since") else {
             throw APIFailure.badRequest("since is required: the time of the first change to undo")
         }
@@ -104,12 +104,7 @@ enum HistoryRoutes {
     }
 
     private static func setRetention(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(
-            body: [
-                "history_secs", "audit_secs", "namespace_bytes", "namespace_changes", "outcomes", "outcome_bytes",
-                "stream_changes", "history_bytes",
-            ], needsBody: true,
-            refusesNull: true)
+        let fields = try call.strictFields(needsBody: true, refusesNull: true)
         var input = CapacityCommand()
         input.historyBytes = try fields.optionalInteger64("history_bytes")
         input.outcomes = try fields.optionalInteger64("outcomes")
@@ -216,13 +211,17 @@ private enum Shapes {
     static let limits: KeyValuePairs<String, Shape> = [
         "history_secs": .count.described("How long a replaced or deleted text is kept."),
         "audit_secs": .count.described("How long changes and decided approval requests are kept."),
-        "history_bytes": .count.described("The total size of all earlier texts."),
+        "history_bytes": historyBytes,
         "namespace_bytes": .count.described("The total size of the earlier texts of one namespace."),
         "namespace_changes": .count.described("Audit log entries that each namespace keeps beyond the change stream."),
         "outcomes": .count.described("How many outcomes of writes with an idempotency key are kept."),
         "outcome_bytes": .count.described("The total size of those outcomes."),
         "stream_changes": .count.described("How many changes are kept for watchers, webhooks and federation."),
     ]
+    static let historyBytes = Shape.count.described("The total size of all earlier texts.")
+    /// The error for an unknown field lists `history_bytes` last.
+    static let retentionChange = retention(suffix: "?").adding(["history_bytes?": historyBytes])
+
     static func retention(suffix: String = "") -> Shape {
         limits.reduce([:]) { $0.adding([$1.key + suffix: $1.value]) }
     }

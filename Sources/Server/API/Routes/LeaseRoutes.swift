@@ -41,7 +41,7 @@ enum LeaseRoutes {
     }
 
     private static func acquire(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["ttl_secs", "wait_secs"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         guard let ttlSeconds = try fields.optionalUnsigned("ttl_secs") else { throw fields.missing("ttl_secs") }
         let granted = try await call.operations.acquireLease(
             call.parameter, ttlSeconds: ttlSeconds, waitSeconds: fields.optionalUnsigned("wait_secs") ?? 0, call.caller)
@@ -49,14 +49,14 @@ enum LeaseRoutes {
     }
 
     private static func renew(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["token", "ttl_secs"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let renewed = try await call.operations.renewLease(
             call.parameter, token: token(fields), ttlSeconds: fields.optionalUnsigned("ttl_secs"), call.caller)
         return renewed.response(200, renewed.value.json)
     }
 
     private static func release(_ call: RouteCall) async throws -> APIResponse {
-        let token = try token(call.strictFields(body: ["token"], needsBody: true))
+        let token = try token(call.strictFields(needsBody: true))
         return try await call.operations.releaseLease(call.parameter, token: token, call.caller)
             .response(200, ["name": .string(call.parameter), "released": true, "token": .number(token)])
     }

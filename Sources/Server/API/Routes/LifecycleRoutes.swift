@@ -55,8 +55,7 @@ enum LifecycleRoutes {
         let request = call.request
         // One v0.6.3 SDK sends the conditions in the query string, without a body.
         let isQuery = request.body.isEmpty && request.headers["content-type"] == nil && request.rawQuery != nil
-        let known = ["namespace", "pattern", "tier", "tags", "dry_run"]
-        let fields = try call.strictFields(query: known, body: known, needsBody: !isQuery, refusesNull: true)
+        let fields = try call.strictFields(alsoInQuery: call.fields.body, needsBody: !isQuery, refusesNull: true)
         func text(_ key: String) throws -> String? { try fields.optionalText(key) ?? call.query.text(key) }
         let isList = fields.value("tags")?.arrayValue != nil
         let tags: [String]? = isList ? try fields.texts("tags") : try text("tags").map { [$0] }
@@ -72,8 +71,7 @@ enum LifecycleRoutes {
     }
 
     private static func consolidate(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(
-            body: ["ids", "title", "summary", "namespace", "tier", "agent_id"], needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let ids = try fields.requiredTexts("ids")
         let result = try await call.operations.consolidate(
             ids: ids, title: fields.requiredText("title"), summary: fields.requiredText("summary"),
@@ -83,14 +81,13 @@ enum LifecycleRoutes {
     }
 
     private static func collect(_ call: RouteCall) async throws -> APIResponse {
-        let isDryRun = try call.isDryRun(call.strictFields(query: ["dry_run"], body: ["dry_run"], refusesNull: true))
+        let isDryRun = try call.isDryRun(call.strictFields(alsoInBody: call.fields.query, refusesNull: true))
         do throws(OperationError) {
             let result = try await call.operations.collectExpired(isDryRun: isDryRun, call.caller)
             return result.response(counting: "expired_deleted", isDryRun: isDryRun)
         } catch {
             // A conflict means that collection is deferred because the cluster has not confirmed the time. Report it as
-            // success, because clients of earlier releases call this route before they read, and would fail on an
-            // error.
+            // success, because some clients call this route before they read, and would fail on an error.
             guard case .conflict(let reason) = error.reason, error.cause == nil else { throw error }
             return .json(
                 200, JSONValue.object(JSONObject([("deferred", .string(reason)), ("expired_deleted", 0)])).encoded())
@@ -111,7 +108,7 @@ enum LifecycleRoutes {
     }
 
     private static func archive(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(query: ["dry_run"], body: ["ids", "reason", "dry_run"], needsBody: true)
+        let fields = try call.strictFields(alsoInQuery: ["dry_run"], needsBody: true)
         let isDryRun = try call.isDryRun(fields)
         let ids = try fields.requiredTexts("ids")
         let reason = try fields.text("reason", default: "archive")
@@ -127,8 +124,7 @@ enum LifecycleRoutes {
     }
 
     private static func purge(_ call: RouteCall) async throws -> APIResponse {
-        let known = ["older_than_days", "namespace", "dry_run"]
-        let fields = try call.strictFields(query: known, body: known, refusesNull: true)
+        let fields = try call.strictFields(alsoInBody: call.fields.query, refusesNull: true)
         let days = try fields.optionalInteger32("older_than_days") ?? call.query.integer("older_than_days")
         let namespace = try fields.optionalText("namespace") ?? call.query.text("namespace")
         let isDryRun = try call.isDryRun(fields)

@@ -178,7 +178,7 @@ enum MemoryRoutes {
     }
 
     private static func delete(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(query: ["agent_id", "as_owner"], body: ["agent_id"])
+        let fields = try call.strictFields(alsoInQuery: ["agent_id"], alsoInBody: ["agent_id"])
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
         let result = try await call.operations.delete(
             id: call.parameter, expectedVersion: version, asOwner: call.query.bool("as_owner") ?? false,

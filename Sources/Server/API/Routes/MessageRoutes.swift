@@ -19,7 +19,7 @@ enum MessageRoutes {
         Route(
             "DELETE", "/api/v1/subscriptions", .write, unsubscribe, id: "unsubscribeByQuery", tag: .messages,
             summary: "Delete a subscription by id or namespace",
-            query: ["id?": .text, "namespace?": .text, "agent_id?": .text], responses: [200: Shapes.removed]),
+            query: Shapes.subscriptionChoice, responses: [200: Shapes.removed]),
         Route(
             "GET", "/api/v1/subscriptions", .read, subscriptions, id: "listSubscriptions", tag: .messages,
             summary: "List subscriptions", query: ["agent_id?": .text],
@@ -121,7 +121,7 @@ enum MessageRoutes {
     }
 
     private static func unsubscribe(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["id", "namespace", "agent_id"])
+        _ = try call.strictFields(alsoInQuery: Shapes.subscriptionChoice.names)
         let id = call.parameter.isEmpty ? try call.query.text("id") : call.parameter
         let result = try await call.operations.unsubscribe(
             id: id, namespace: call.query.text("namespace"), call.caller.claiming(call.query.text("agent_id")))
@@ -143,6 +143,8 @@ enum MessageRoutes {
 }
 
 private enum Shapes {
+    static let subscriptionChoice: Shape = ["id?": .text, "namespace?": .text, "agent_id?": .text]
+
     static let newMessage: Shape = [
         "target_agent_id": .text, "title": .text, "payload": .text, "priority?": .priority, "tier?": .tier,
     ]

@@ -82,7 +82,7 @@ enum NamespaceRoutes {
     }
 
     private static func clearStandard(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(query: ["namespace", "agent_id"])
+        let fields = try call.strictFields(alsoInQuery: ["namespace", "agent_id"])
         guard let namespace = call.parameter.isEmpty ? try call.query.text("namespace") : call.parameter else {
             throw APIFailure.badRequest("namespace is required")
         }

@@ -14,9 +14,7 @@ enum RememberRoutes {
     ]
 
     private static func remember(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(
-            body: ["content", "namespace", "source", "agent_id", "metadata", "tags", "ttl_secs", "pin", "related"],
-            needsBody: true)
+        let fields = try call.strictFields(needsBody: true)
         let namespace = try fields.optionalText("namespace") ?? "global"
         let text = try fields.requiredText("content")
         let caller = try call.claimant(fields)
@@ -50,9 +48,10 @@ private enum Shapes {
     static let text: Shape = [
         "content": .text, "namespace?": .text, "source?": .choice(Validation.sources), "agent_id?": .text,
         "metadata?": .anyObject.described("The same text with other metadata or tags is another memory."),
-        "tags?": .texts, "pin?": .flag.described("Give it to agents at the start of every conversation."),
+        "tags?": .texts,
         "ttl_secs?": .integer.range(1...Int(Validation.ttlSecondsMax))
             .described("The lifetime from now on, also of a known text. Without it, the memory does not expire."),
+        "pin?": .flag.described("Give it to agents at the start of every conversation."),
         "related?": .flag.described("False skips the search for related memories, so the response is faster."),
     ]
 

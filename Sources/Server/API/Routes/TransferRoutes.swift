@@ -15,7 +15,7 @@ enum TransferRoutes {
             summary: "Import an export of up to \(ImportBatch.memoriesMax) memories", query: Shapes.conflict,
             body: Shapes.export, responses: [200: Shapes.imported]),
     ]
-    /// A separate route, because an earlier release would ignore the parameter and export everybody's data.
+    /// A separate route, so that a misspelt parameter never exports every namespace.
     static let subtreeExport: [Route] = [
         Route(
             "GET", "/api/v2/export", .read, exportSubtree, id: "exportNamespace", tag: .transfer,
@@ -43,13 +43,13 @@ enum TransferRoutes {
     }
 
     private static func exportSubtree(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["namespace"])
+        _ = try call.strictFields()
         let namespace = WrittenText.trimmed(try call.query.text("namespace") ?? "")
         return try await response(call.operations.export(call.caller, within: namespace), warning: nil, call)
     }
 
     private static func listSimilar(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["namespace"])
+        _ = try call.strictFields()
         let namespace = WrittenText.trimmed(try call.query.text("namespace") ?? "")
         let found = try await SimilarPlaces.find(resembling: namespace, on: call.operations, as: call.caller)
         let places: JSONValue = [

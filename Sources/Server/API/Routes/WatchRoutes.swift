@@ -14,7 +14,7 @@ enum WatchRoutes {
     ]
 
     private static func watch(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["namespace", "after"])
+        _ = try call.strictFields()
         // A browser reconnects with its original URL, so the header has the later position.
         let positions = [call.request.headers["last-event-id"], try call.query.text("after")]
         let pattern = try call.query.text("namespace").flatMap { $0.isEmpty ? nil : $0 }

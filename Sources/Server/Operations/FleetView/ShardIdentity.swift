@@ -117,6 +117,12 @@ extension FleetView {
         return nil
     }
 
+    /// Throws if a step or a page of a move does not name its sender, which could be a former root or source.
+    public func requireNamedSender(in envelope: ShardEnvelope, path: String) throws(OperationError) {
+        guard envelope.sender == nil, path == ShardCalls.pathPrefix + MoveCommandCall.name else { return }
+        throw OperationError(.conflict("the sender of this move does not name its cluster; upgrade or stop its nodes"))
+    }
+
     private static func notice(_ identity: UInt64, _ version: UInt64, _ fleet: FleetState) -> String {
         "\(version) "
             + hexadecimal(SHA256Digest.hmac(key: fleet.secret, Array("replaced\n\(identity)\n\(version)".utf8)))
