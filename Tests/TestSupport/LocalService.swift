@@ -30,6 +30,8 @@ final class LocalService: ServiceDouble {
     }
     /// If set, the state of an entry whose rows are not readable yet.
     let publishedFleet = Mutex<FleetState?>(nil)
+    /// If set, the level that the node reports instead of its store's, as a shard of an earlier release would.
+    let reportedLevel = Mutex<UInt16?>(nil)
     let writeQueue = WriteQueue()
     /// The number of reads that would commit a node's open transaction.
     let readCount = Atomic(0)
@@ -54,7 +56,7 @@ final class LocalService: ServiceDouble {
     var store: MemoryStore { local.store }
 
     func raise(to featureLevel: UInt16) throws { try local.raise(to: featureLevel) }
-    func featureLevel() -> UInt16 { store.featureLevel() }
+    func featureLevel() -> UInt16 { reportedLevel.withLock { $0 } ?? store.featureLevel() }
     func clusterIdentity() -> UInt64 { identity }
     func lastLinkVersion() -> UInt64 { store.lastLinkVersion() }
     func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }

@@ -76,6 +76,7 @@ final class TestFleet: @unchecked Sendable {
     private let clusters: [String: APIFixture]
 
     /// Creates clusters that can reach each other, and are in no fleet.
+    /// - Parameter levels: The feature levels of the stores into which a saved log is to be replayed.
     init(
         unjoined count: Int, embedding: EmbeddingService? = nil, levels: [String: UInt16] = [:],
         configure: (_ shard: String, inout OperationOptions) -> Void = { _, _ in }
@@ -99,10 +100,9 @@ final class TestFleet: @unchecked Sendable {
     /// - Parameter placements: The shard of each subtree.
     convenience init(
         shards count: Int, placing placements: [String: String] = [:], embedding: EmbeddingService? = nil,
-        levels: [String: UInt16] = [:],
         configure: (_ shard: String, inout OperationOptions) -> Void = { _, _ in }
     ) async throws {
-        try self.init(unjoined: count, embedding: embedding, levels: levels, configure: configure)
+        try self.init(unjoined: count, embedding: embedding, configure: configure)
         let shards = names.enumerated().map { index, name in
             Shard(
                 name: name, number: UInt16(index + 1), identity: UInt64(index + 1), addresses: [Self.address(of: name)])
@@ -114,8 +114,7 @@ final class TestFleet: @unchecked Sendable {
         for name in names {
             let secret = [UInt8](repeating: 7, count: FleetState.secretBytes)
             let state = FleetState(
-                id: 1, secret: secret, shardName: name, shards: shards, map: map,
-                isUpgraded: levels["s1", default: FeatureLevel.max] >= FeatureLevel.historyFixes)
+                id: 1, secret: secret, shardName: name, shards: shards, map: map, isUpgraded: true)
             try await apply(.fleet(.enter(EnterFleetCommand(state))), on: name)
         }
     }
@@ -134,6 +133,11 @@ final class TestFleet: @unchecked Sendable {
     /// Makes a shard refuse connections from the others.
     func stop(_ shard: String) { network.stop(Self.address(of: shard)) }
     func start(_ shard: String) { network.start(Self.address(of: shard)) }
+
+    /// Makes a shard report a feature level below `FeatureLevel.min`, or its own again.
+    func setOutdated(_ shard: String, _ isOutdated: Bool = true) {
+        self[shard].service.reportedLevel.withLock { $0 = isOutdated ? FeatureLevel.min - 1 : nil }
+    }
 
     func advance(seconds: Int64) { for name in names { self[name].clock.advance(seconds: seconds) } }
 

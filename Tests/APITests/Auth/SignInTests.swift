@@ -73,13 +73,11 @@ import Testing
         }
     }
 
-    @Test func `another claim can hold the audience, once every node reads it`() async throws {
+    @Test func `another claim can hold the audience`() async throws {
         let body = provider.body(["audience": "app", "audience_claim": "client_id"])
         await node.expect(201, Self.create, body, by: "root")
         await signIn(200, try provider.token(["aud": .null, "client_id": "app"]))
         #expect(await signIn(401, try provider.token(["aud": "app", "client_id": "b"])).text.contains("(client_id)"))
-        let older = KeyedNode(try APIFixture(featureLevel: FeatureLevel.historyFixes))
-        #expect(await older.expect(503, Self.create, body, by: nil).text.contains("level 14"))
     }
 
     @Test func `a provider may have only the metadata of RFC 8414`() async throws {
@@ -297,25 +295,17 @@ import Testing
     }
 
     @Test func `a fleet takes a provider once every shard can, and its tokens work through each`() async throws {
-        let fleet = try await TestFleet(shards: 2, placing: ["people": "s2"])
+        let fleet = try await TestFleet(shards: 3, placing: ["people": "s2"])
         let (root, token) = (fleet.node("s1"), try provider.token())
-        let older = try (3...4).map { number in
-            let cluster = try APIFixture(featureLevel: FeatureLevel.fleet, identity: UInt64(number)) {
-                $0.fleetTransport = fleet.network
-            }
-            fleet.network.listen(cluster.api, at: "http://s\(number)")
-            return cluster
-        }
         await root.expect(201, Self.create, KeyedNode.body("root", "admin:**"), by: nil)
-        let identity = try await FleetCoordinator(fleet["s1"].operations).join(["http://s3"], as: "s3", key: nil)
-        _ = try await FleetCoordinator(fleet["s1"].operations).listShard(
-            "s3", identity, ["http://s3"], isReplacement: false, .fleet)
-        await root.expect(503, Self.create, provider.body(), by: "root")
-        await KeyedNode(older[1]).expect(503, Self.create, provider.body(), by: nil)
-        try older[0].service.raise(to: FeatureLevel.historyFixes)
+        fleet.setOutdated("s3")
+        #expect(await root.expect(409, Self.create, provider.body(), by: "root").text.contains("shard 's3' is below"))
+        fleet.setOutdated("s3", false)
+        fleet.stop("s3")
+        #expect(await root.expect(503, Self.create, provider.body(), by: "root").text.contains("'s3' does not respond"))
+        fleet.start("s3")
         await fleet.node("s2").expect(201, Self.create, provider.body(), by: "root")
-        await root.expect(409, "POST /fleet/v1/shards", "{'name':'s4','addresses':['http://s4']}", by: "root")
-        await KeyedNode(older[0]).bearing(token).expect(200, "GET /api/v2/whoami", by: nil)
+        await fleet.node("s3").bearing(token).expect(200, "GET /api/v2/whoami", by: nil)
         let shards = [root, fleet.node("s2")].map { $0.bearing(token) }
         for (index, shard) in shards.enumerated() {
             await shard.store(201, "t\(index)", in: "people/sso:ada", by: nil)

@@ -155,13 +155,10 @@ struct TwoTeamsTests {
         expectSame(await other.expect(200, path, by: "green")["chain"], ["*", "blue", "green"])
     }
 
-    @Test(arguments: ["", ",'parent':'blue'"])
-    func `a parent that a key set below feature level 8 is hidden from that key`(parent: String) async throws {
-        let old = try await KeyedNode.withTeams(featureLevel: 7)
-        await old.grant("x", "admin:blue-x")
-        await old.expect(201, "POST namespaces", "{'namespace':'blue'}", by: "blue")
-        await old.expect(201, "POST namespaces", "{'namespace':'blue-x'\(parent)}", by: "x")
-        try old.service.raise(to: FeatureLevel.mergeAndAuthFixes)
+    /// At level 7, the admin `x` of `blue-x` set its standard. It named the parent `blue`, or got it by the name's prefix.
+    @Test(arguments: ["implied-parent", "named-parent"])
+    func `a parent that a key set below feature level 8 is hidden from that key`(name: String) async throws {
+        let old = try await SavedStores(name).upgraded().node("s1")
         await old.expect(201, "POST namespaces", "{'namespace':'blue-x'}", by: "x")
         let path = "GET namespaces/blue-x/standard?inherit=true"
         expectSame(await old.expect(200, path, by: "root")["chain"], ["*", "blue", "blue-x"])

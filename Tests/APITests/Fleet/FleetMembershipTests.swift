@@ -89,9 +89,10 @@ import Testing
         #expect(await refusal(409, Self.shard("s3")).contains("shard 'other' of another fleet"))
         #expect(await refusal(409, Self.shard("s1", at: "s2")).contains("another cluster is shard 's1'"))
         #expect(await refusal(409, Self.shard("s4", at: "s1", ",'key':'mneme_root'")).contains("'s1' of this fleet"))
-        let older = try APIFixture(featureLevel: FeatureLevel.fleet - 1, identity: 8)
+        let older = try APIFixture(identity: 8)
+        older.service.reportedLevel.withLock { $0 = FeatureLevel.min - 1 }
         fleet.network.listen(older.api, at: "http://older")
-        #expect(await refusal(503, Self.shard("older")).contains("feature level 12"))
+        #expect(await refusal(409, Self.shard("older")).contains("below feature level"))
         let peers = FederationInfo(quorumWrites: 1, health: PeerHealth())
         let federated = MemoryOperations(service: try LocalService(identity: 9), peers: peers)
         fleet.network.listen(MemoryAPI(federated), at: "http://federated")

@@ -12,7 +12,8 @@ import Testing
 struct MoveFixture {
     let fleet: TestFleet
 
-    init(levels: [String: UInt16] = [:]) async throws { fleet = try await TestFleet(shards: 3, levels: levels) }
+    init() async throws { fleet = try await TestFleet(shards: 3) }
+    init(_ fleet: TestFleet) { self.fleet = fleet }
 
     func call(_ line: String, _ json: String? = nil, _ headers: [(String, String)] = []) async -> APIResponse {
         let (method, path) = line.splitOnce(" ") ?? ("", "")

@@ -329,47 +329,32 @@ import Testing
         expectSame(fleet["s2"].service.fleet()?.map.owner(of: "eu"), "s3")
     }
 
-    /// Adds the shard `s4` at the feature level of version 0.2.0, as only a root of that version would.
-    private func addEarlierShard() async throws -> APIFixture {
-        let cluster = try APIFixture(featureLevel: FeatureLevel.fleet, identity: 9) {
-            $0.fleetTransport = fleet.network
-        }
-        fleet.network.listen(cluster.api, at: "http://s4")
-        await s1.expect(409, "POST /fleet/v1/shards", "{'name':'s4','addresses':['s4'],'dry_run':true}", by: nil)
-        let identity = try await FleetCoordinator(fleet["s1"].operations).join(["http://s4"], as: "s4", key: nil)
-        _ = try await FleetCoordinator(fleet["s1"].operations).listShard(
-            "s4", identity, ["http://s4"], isReplacement: false, .fleet)
-        return cluster
+    @Test(arguments: ["s1", "s2"])
+    func `an outdated cluster replaces no shard`(name: String) async throws {
+        let restored = try await copy(name)
+        let asked = fleet[name == "s1" ? "s2" : "s1"]
+        fleet.stop(name)
+        restored.service.reportedLevel.withLock { $0 = FeatureLevel.min - 1 }
+        fleet.setOutdated("s3")
+        #expect(await replace(name, 409, through: asked, "force").contains("below feature level"))
+        #expect(await replace(name, 409, through: asked, at: "s3", "empty").contains("below feature level"))
+        restored.service.reportedLevel.withLock { $0 = nil }
+        await replace(name, 200, through: asked)
     }
 
-    @Test(arguments: [false, true])
-    func `a former cluster of an earlier release keeps what has moved`(hasPolled: Bool) async throws {
-        let (root, former) = (fleet["s1"], try await addEarlierShard())
-        await move("eu", to: "s4", among: root, former)
-        fleet.stop("s4")
-        await replace("s4", 200, through: root, at: "s3", "empty")
-        await move("eu", to: "s1", among: root, fleet["s3"])
-        fleet.stop("s3")
-        fleet.start("s4")
-        if hasPolled {
-            await FleetCoordinator(former.operations).confirmMembership()
-            _ = try await FleetCoordinator(former.operations).pullSettings(
-                from: #require(root.service.fleet()?.ownShard))
-        }
-        #expect(await replace("s4", 409, through: root, at: "s4").contains("upgrade"))
-        try former.service.raise(to: FeatureLevel.max)
-        await replace("s4", 200, through: root, at: "s4")
-        await drive(former)
-        #expect(
-            try rows(on: former) == 1
-                && former.operations.fleetView.shardStatus?.problem?.contains("hides rows") == true)
+    @Test func `an outdated cluster is not replaced while it responds, even by force`() async throws {
+        _ = try await copy("s2")
+        fleet.setOutdated("s2")
+        #expect(await replace("s2", 409, through: fleet["s1"], "force").contains("stop it first"))
+        fleet.stop("s2")
+        await replace("s2", 200, through: fleet["s1"])
     }
 
     @Test func `a root is replaced only by force while a shard runs an earlier release`() async throws {
-        _ = try await addEarlierShard()
+        fleet.setOutdated("s2")
         let root = try await copy("s1")
         fleet.stop("s1")
-        #expect(await replace("s1", 409, through: root).contains("s4"))
+        #expect(await replace("s1", 409, through: root).contains("'s2' runs"))
         await store("early", on: KeyedNode(root), 503)
         await replace("s1", 200, through: root, "force")
     }

@@ -7,7 +7,8 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// A fleet copes with what the imports and moves of version 0.2.0 have left.
+/// A fleet copes with what the imports and moves of version 0.2.0 have left. `Fixtures/README.md` describes the
+/// saved stores.
 @Suite struct UpgradedFleetTests {
     /// Runs the root's job until its second round begins.
     private func runRootJob(_ fleet: TestFleet) async {
@@ -91,78 +92,40 @@ import Testing
     }
 
     @Test func `a removed id that stayed on the source is no prefix`() async throws {
-        let old = FeatureLevel.fleet
-        let node = try await MoveFixture(levels: ["s1": old, "s2": old, "s3": old])
-        let fleet = node.fleet
-        try await fleet.move("eu", to: "s2")
-        for id in ["doc-2", "doc-25"] { try await fleet.store(id: id, in: "eu") }
-        try await node.expect(200, "DELETE memories/doc-2")
-        try await fleet.move("eu", to: "s3")
-        fleet.advance(seconds: 40 * 86_400)
+        let fleet = try await SavedStores("removed-id").upgraded()
+        let node = MoveFixture(fleet)
         let target = [("X-Mneme-Shard", "s3")]
-        try await node.expect(200, "PUT /api/v2/retention", "{'history_secs':0}", target)
         try await node.expect(200, "GET memories/doc-")
         for headers in [[], target] { try await node.expect(404, "DELETE memories/doc-2", nil, headers) }
         fleet.stop("s2")
         try await node.expect(503, "DELETE memories/doc-2")
-        fleet.start("s2")
         try await node.expect(200, "DELETE /fleet/v1/shards/s2?force=true")
         try await node.expect(400, "DELETE memories/doc-2")
         try await node.expect(200, "DELETE memories/doc-25")
     }
 
-    @Test(arguments: [FeatureLevel.fleet, FeatureLevel.max], [nil, "us", "eu"])
+    @Test(arguments: [12, 17], ["empty", "us", "eu"])
     func `a new cluster under a removed name does not make a removed id a prefix`(
-        level: UInt16, movedIn: String?
+        level: Int, movedIn: String
     ) async throws {
-        let old = FeatureLevel.fleet
-        let fleet = try TestFleet(unjoined: 4, levels: ["s1": old, "s2": old, "s3": old, "s4": level])
-        let (root, node) = (FleetCoordinator(fleet["s1"].operations), fleet.node("s3"))
-        func add(_ name: String, at address: String) async throws {
-            let identity = try await root.join([address], as: name, key: nil)
-            _ = try await root.listShard(name, identity, [address], isReplacement: false, .fleet)
-        }
-        await fleet.node("s1").expect(200, "POST /fleet/v1/init", "{'name':'s1','addresses':['s1']}", by: nil)
-        for name in ["s2", "s3"] { try await add(name, at: "http://\(name)") }
-        try await fleet.move("eu", to: "s2")
-        for id in ["doc-2", "doc-25"] { try await fleet.store(id: id, in: "eu") }
-        await node.expect(200, "DELETE memories/doc-2", by: nil)
-        try await fleet.move("eu", to: "s3")
-        fleet.advance(seconds: 40 * 86_400)
-        await node.with("x-mneme-shard", "s3").expect(200, "PUT /api/v2/retention", "{'history_secs':0}", by: nil)
-        await node.expect(200, "DELETE /fleet/v1/shards/s2?force=true", by: nil)
-        try await add("s2", at: "http://s4")
-        if let movedIn {
-            await node.expect(202, "POST /fleet/v1/moves", "{'pattern':'\(movedIn)','to':'s2'}", by: nil)
-            var drivers = ["s1", "s3", "s4"].map { MoveDriver(fleet[$0].operations) }
-            for _ in 0..<30 { for index in drivers.indices { _ = await drivers[index].step() } }
-            expectSame(fleet["s1"].operations.fleetView.fleetMap()?.owner(of: movedIn), "s2")
-        }
+        let fleet = try await SavedStores("reused-name-\(level)-\(movedIn)").upgraded()
+        let node = fleet.node("s3")
         await node.expect(400, "DELETE memories/doc-2", by: nil)
-        for name in ["s1", "s3", "s4"] where fleet[name].service.featureLevel() == old {
-            try fleet[name].service.raise(to: FeatureLevel.max)
-        }
-        await root.recordRootUpgrade()
+        await FleetCoordinator(fleet["s1"].operations).recordRootUpgrade()
+        expectSame(fleet["s1"].service.fleet()?.recovery.isRootUpgraded, true)
         await node.expect(400, "DELETE memories/doc-2", by: nil)
         await node.expect(200, "DELETE memories/doc-25", by: nil)
     }
 
     @Test func `prefixes work after a shard has been emptied and used again since the upgrade`() async throws {
-        let fleet = try await TestFleet(shards: 2, levels: ["s1": FeatureLevel.fleet, "s2": FeatureLevel.fleet])
-        try await fleet.move("eu", to: "s2")
-        try await fleet.store(id: "doc-25", in: "eu")
-        for name in fleet.names { try fleet[name].service.raise(to: FeatureLevel.max) }
+        let fleet = try await SavedStores("one-move").upgraded()
         await FleetCoordinator(fleet["s1"].operations).recordRootUpgrade()
         for target in ["s1", "s2"] { try await fleet.move("eu", to: target) }
         await fleet.node("s1").expect(200, "GET memories/doc-2", by: nil)
     }
 
     @Test func `an empty cluster needs force to replace a root that may run an earlier release`() async throws {
-        let fleet = try TestFleet(unjoined: 3, levels: ["s1": FeatureLevel.fleet])
-        await fleet.node("s1").expect(200, "POST /fleet/v1/init", "{'name':'s1','addresses':['s1']}", by: nil)
-        let root = FleetCoordinator(fleet["s1"].operations)
-        let identity = try await root.join(["http://s2"], as: "s2", key: nil)
-        _ = try await root.listShard("s2", identity, ["http://s2"], isReplacement: false, .fleet)
+        let fleet = try await SavedStores("two-shards").upgraded()
         let (node, replace) = (fleet.node("s2"), "POST /fleet/v1/shards/s1/replace")
         let forced = "{'addresses':['s3'],'empty':true,'force':true}"
         #expect(await node.expect(409, replace, forced, by: nil).text.contains("still responds"))
@@ -176,12 +139,10 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a root from before the upgrade needs force, except in a rehearsal`(isRehearsal: Bool) async throws {
-        let fleet = try await TestFleet(shards: 2, levels: ["s1": FeatureLevel.fleet])
+        let saved = try SavedStores("two-shards")
+        let fleet = try await saved.upgraded()
         let copy = try APIFixture(featureLevel: FeatureLevel.fleet, identity: 9) { $0.fleetTransport = fleet.network }
-        for entry in fleet["s1"].service.submitted {
-            _ = try await copy.service.submit(entry, timeoutMilliseconds: 1_000)
-        }
-        try copy.service.raise(to: FeatureLevel.max)
+        try await saved.replay("s1", into: copy.service)
         if isRehearsal { try await FleetCoordinator(copy.operations).commit(.detach(.rehearsal)) }
         fleet.network.listen(copy.api, at: "http://copy")
         for name in fleet.names { fleet.stop(name) }
@@ -192,12 +153,35 @@ import Testing
     }
 
     @Test func `the root records the upgrade only after the last shard`() async throws {
-        let fleet = try await TestFleet(shards: 2, levels: ["s1": FeatureLevel.fleet, "s2": FeatureLevel.fleet])
-        for name in fleet.names {
-            try fleet[name].service.raise(to: FeatureLevel.max)
+        let fleet = try await SavedStores("two-shards").upgraded()
+        for isOutdated in [true, false] {
+            fleet.setOutdated("s2", isOutdated)
             await FleetCoordinator(fleet["s1"].operations).recordRootUpgrade()
-            expectSame(fleet["s1"].service.fleet()?.recovery.isRootUpgraded, name == "s2")
+            expectSame(fleet["s1"].service.fleet()?.recovery.isRootUpgraded, !isOutdated)
         }
+    }
+
+    /// A pause of a minute is longer than a subtree may stay frozen.
+    @Test(arguments: [0, 60])
+    func `a move that the upgrade interrupts at any step loses nothing`(pauseSeconds: Int64) async throws {
+        let saved = try SavedStores("interrupted-move")
+        let interruptions = try #require(saved.interruptions)
+        let unmoved = MoveFixture(try await saved.upgraded(after: interruptions[0]))
+        let ids = try unmoved.column("SELECT DISTINCT id FROM changes WHERE length(before) > 0", on: "s1")
+        try #require(!ids.isEmpty)
+        unmoved.fleet.advance(seconds: pauseSeconds)
+        let before = try await unmoved.view(of: ids, on: "s1")
+        var states: Set<Move.State> = []
+        for counts in interruptions.dropFirst() {
+            let node = MoveFixture(try await saved.upgraded(after: counts))
+            node.fleet.advance(seconds: pauseSeconds)
+            var mover = TestMover(node.fleet)
+            let state = try await mover.finish().state
+            states.insert(state)
+            expectSame(try await node.view(of: ids, on: state == .done ? "s2" : "s1"), before)
+            try node.expectEmpty(state == .done ? "s1" : "s2")
+        }
+        expectSame(states, pauseSeconds == 0 ? [.done] : [.done, .aborted])
     }
 
     @Test func `an undo skips a moved removal that does not say whether it cleared a standard`() async throws {

@@ -181,7 +181,6 @@ extension MemoryOperations {
     private func submit(
         _ command: KeyCommand, making made: NewKey, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
-        if made.key.kind == .issuer { try await requireLevel(FeatureLevel.fleet, for: "an issuer of tokens", caller) }
         let done = try await submitCounting(.key(command), caller, needs: .admin, at: now())
         // Return the stored key, so that a retry gets the timestamps of the first attempt.
         return done.with(NewKey(key: service.keyRing().permits[made.key.id]?.key ?? made.key, secret: made.secret))
@@ -194,11 +193,8 @@ extension MemoryOperations {
                 "The rule '\(Validation.shortened(rule))' may match no user: only 'and' in lower case joins conditions."
             )
         }
-        let level = provider.requiredLevel
-        let feature = "an identity provider" + (level < FeatureLevel.facts ? "" : " with quotes or an audience claim")
-        try await requireLevel(level, for: feature, caller)
-        // A shard that cannot read one setting gets no later ones, including revocations.
-        if authenticator.providersLevel < level { try await ShardLevels(self).require(level, for: feature) }
+        // Every shard has confirmed its level for the first provider.
+        try await FleetCoordinator(self).requireSupportedShards(toleratesSilence: !service.keyRing().providers.isEmpty)
         guard provider.keySet == nil else { return }
         await authenticator.signingKeys.fetch(provider.issuer, on: .creation)?.value
         try check(

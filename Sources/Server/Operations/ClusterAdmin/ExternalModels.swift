@@ -29,12 +29,8 @@ extension ClusterAdmin {
         try caller.authorize(.admin)
         try operations.fleetView.requireRoot(caller)
         var model = try Self.validated(requested)
-        try await operations.requireLevel(FeatureLevel.externalVectors, for: "an external model", caller)
-        if isCentred {
-            // An earlier release would compare its plain vectors with the centred ones.
-            try await operations.requireLevel(FeatureLevel.centring, for: "a centred model", caller)
-            try await ShardLevels(operations).require(FeatureLevel.centring, for: "a centred model")
-        }
+        // A shard that cannot centre would compare its plain vectors with the centred ones.
+        if isCentred { try await FleetCoordinator(operations).requireSupportedShards() }
         guard let environment = operations.options.embeddingEnvironment else {
             let reason = "embeddings are off on this node; restart it without --no-embeddings and MNEME_EMBEDDINGS=off"
             throw OperationError(.conflict(reason))

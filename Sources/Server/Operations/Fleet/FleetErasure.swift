@@ -107,10 +107,7 @@ extension MemoryOperations {
         for part in await askEach(calls, as: { [sender] _ in sender }) {
             switch part.reply {
             case .success(let ids): for id in ids { shards[id] = part.shard }
-            // A release that lacks this call does not erase copies either.
-            case .failure(let error):
-                if error.unavailability?.contains("does not know the call") == true { continue }
-                for id in call.ids { shards[id] = part.shard }
+            case .failure: for id in call.ids { shards[id] = part.shard }
             }
         }
         return shards

@@ -24,7 +24,7 @@ extension MemoryOperations {
         let keepsDeletions = rule == .skip && !given.rows.memories.isEmpty
         let parts = try await matches(of: Set(ids), onAllShards: keepsDeletions, caller)
         let foreign = foreignHolders(in: parts)
-        let deletions = keepsDeletions ? foreignDeletions(in: parts) : [:]
+        let deletions = keepsDeletions ? try foreignDeletions(in: parts) : [:]
         func problem(_ id: String) -> String? {
             foreign[id].map { "the shard \($0.shard) has memory \(id) or its history; change or erase it there" }
         }
@@ -85,10 +85,14 @@ extension MemoryOperations {
     }
 
     /// Returns the shard of each id whose deletion only other shards know, and that is not live here.
-    private func foreignDeletions(in parts: [ShardPart<IDMatches>]) -> [String: String] {
+    private func foreignDeletions(in parts: [ShardPart<IDMatches>]) throws(OperationError) -> [String: String] {
         var shards: [String: String] = [:]
-        // An earlier release does not tell deletions from other removals.
-        for part in parts { for id in part.reply.deleted ?? part.reply.former { shards[id] = part.shard } }
+        for part in parts {
+            guard let deleted = part.reply.deleted else {
+                throw .unavailable("shard '\(part.shard)' did not say which of these ids it has deleted; upgrade it")
+            }
+            for id in deleted { shards[id] = part.shard }
+        }
         let own = parts.first { $0.shard == fleetView.shardName }?.reply
         for id in own?.deleted ?? [] { shards[id] = nil }
         return shards.filter { own?.updatedAt?[$0.key] == nil }

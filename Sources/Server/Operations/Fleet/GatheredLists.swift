@@ -73,7 +73,7 @@ struct SubscriptionsCall: ShardCall {
 
 struct LeasesCall: ShardCall {
     static let name = "leases"
-    /// The name of the only lease that is wanted. An older shard sends all.
+    /// The name of the only lease that is wanted.
     var lease: String?
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]>

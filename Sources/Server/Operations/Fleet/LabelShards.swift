@@ -14,11 +14,10 @@ struct FormerOwnersCall: ShardCall {
 }
 
 extension MemoryOperations {
-    /// Returns the shards that own or may have owned a part of a subtree. The result is nil outside a fleet, and at a
-    /// feature level at which only owners can erase labels. If the root is down or no longer lists all moves, every
-    /// shard that has taken part in a move counts as a former owner.
+    /// Returns the shards that own or may have owned a part of a subtree. The result is nil outside a fleet. If the root
+    /// is down or no longer lists all moves, every shard that has taken part in a move counts as a former owner.
     func labelShards(within prefix: String) async -> [String]? {
-        guard let fleet = service.fleet(), service.featureLevel() >= FeatureLevel.mergeFixes else { return nil }
+        guard let fleet = service.fleet() else { return nil }
         let map = fleetView.newestMap(of: fleet)
         var former = fleet.shardsWithMoves(in: map)
         do {

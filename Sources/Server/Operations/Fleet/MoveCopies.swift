@@ -27,18 +27,17 @@ final class AwaitedCopies: Sendable {
 struct MoveCopiesCall: ShardCall {
     static let name = "move-copies"
     var timeoutMilliseconds: Int? { 1_000 }
-    /// The asking cluster and the number of its erasure. Version 0.2.0 sends neither.
-    var cluster: UInt64?
-    var erasure: UInt64?
+    /// The asking cluster and the number of its erasure.
+    var cluster: UInt64
+    var erasure: UInt64
 
     func run(on operations: MemoryOperations, as caller: Caller) async throws(OperationError) -> Bool {
         let known = operations.awaitedCopies
-        var progress = known.byCluster.withLock { all in cluster.flatMap { all[$0] } } ?? .init()
-        defer { if let cluster { known.byCluster.withLock { $0[cluster] = progress } } }
+        var progress = known.byCluster.withLock { $0[cluster] } ?? .init()
+        defer { known.byCluster.withLock { $0[cluster] = progress } }
         let (part, lastScrub) = try await operations.readMove(caller) { reader throws(StoreError) in
             (try reader.movePart(), try reader.lastMoveErasure())
         }
-        let erasure = erasure ?? .max
         while progress.clearThrough < erasure {
             let wait = progress.wait ?? .init(erasure: erasure, move: part?.move.number)
             progress.wait = wait

@@ -18,10 +18,10 @@ public struct ShardEnvelope: Codable, Sendable {
     fileprivate var mapVersion: UInt64
     fileprivate var bodyDigest: WireBytes
     fileprivate var caller: SentCaller
-    /// Nil from a cluster that is not listed, and from a node of version 0.2.0.
+    /// Nil from a cluster that is not listed.
     var sender: ShardSender?
 
-    fileprivate static func proof(method: String, target: String, envelope: String, _ fleet: FleetState) -> [UInt8] {
+    static func proof(method: String, target: String, envelope: String, _ fleet: FleetState) -> [UInt8] {
         SHA256Digest.hmac(key: fleet.secret, Array("request\n\(method)\n\(target)\n\(envelope)".utf8))
     }
 }

@@ -21,18 +21,15 @@ struct ClusterProfile: Codable, Sendable {
     /// The version of the settings by which it knows that it has been replaced.
     var replacedVersion: UInt64?
 
-    /// Whether all its nodes stop serving when they are replaced, and tell other clusters of their replacement.
-    var isUpgraded: Bool { featureLevel ?? 0 >= FeatureLevel.historyFixes }
+    /// Whether the cluster has `FeatureLevel.min`. One that lacks it could drop the only copy of rows that it no longer
+    /// owns, go on serving after its replacement, or fail to read the fleet's settings.
+    var isSupported: Bool { featureLevel ?? 0 >= FeatureLevel.min }
 
-    /// Throws if the cluster is too old to become a shard. It could drop the only copy of rows that it no longer owns,
-    /// would not tell a former root of its replacement, and could not follow the settings of the fleet.
-    func requireUpgraded(settingsLevel: UInt16) throws(OperationError) {
-        let level = max(FeatureLevel.historyFixes, settingsLevel)
-        guard featureLevel ?? 0 < level else { return }
+    /// - Parameter name: What the error calls the cluster.
+    func requireSupported(_ name: String) throws(OperationError) {
+        guard !isSupported else { return }
         throw OperationError(
-            .conflict(
-                "that cluster is below feature level \(level), so taking it in could lose data; "
-                    + "upgrade all its nodes first, and try again"))
+            .conflict("\(name) is below feature level \(FeatureLevel.min); upgrade all its nodes first, and try again"))
     }
 
     init(of operations: MemoryOperations) async {
@@ -88,10 +85,9 @@ struct JoinCall: ShardCall {
         do { state = try FleetState(bytes: self.state.bytes) } catch {
             throw .unavailable("this cluster cannot read the state of the fleet (\(error)); upgrade it")
         }
-        if var limits, operations.service.fleet() == nil {
+        if let limits, operations.service.fleet() == nil {
             // Only an empty cluster may get other limits, because lower ones drop history.
-            let cluster = try await ProbeCall(fleet: state.id).run(on: operations, as: caller)
-            if !cluster.isUpgraded { limits.historyBytes = nil }
+            _ = try await ProbeCall(fleet: state.id).run(on: operations, as: caller)
             let own = try await operations.readMove(caller) { reader throws(StoreError) in try reader.limitsCommand() }
             if limits.values != own.values { _ = try await operations.setRetention(limits, caller) }
         }
@@ -128,8 +124,7 @@ extension FleetCoordinator {
         let state = FleetState(
             id: options.random(), secret: SHA256Digest.of(Array(PresentedCredentials.generateSecret().utf8)),
             shardName: name,
-            shards: [root], map: FleetMap(root: name), settingsVersion: 1,
-            isUpgraded: service.featureLevel() >= FeatureLevel.historyFixes)
+            shards: [root], map: FleetMap(root: name), settingsVersion: 1, isUpgraded: true)
         return try await operations.submitCounting(
             .fleet(.enter(EnterFleetCommand(state))), caller, needs: .admin, at: operations.now())
     }
@@ -170,7 +165,7 @@ extension FleetCoordinator {
         do { try await inheritDeletions(of: name, under: map) } catch {
             let problem =
                 "the root lacks the ids that were deleted or erased on shard '\(name)' (\(error.moveDelay)); start the "
-                + "shard and finish any upgrade, or use --force, after which an import can bring those memories back"
+                + "shard, or use --force, after which an import can bring those memories back"
             guard isForced else { throw OperationError(.conflict(problem)) }
         }
         let command = ListShardCommand(removing: name)
@@ -224,7 +219,7 @@ extension FleetCoordinator {
                         + "create the fleet's first key with `mneme keys create`, and add the cluster again"))
         }
         try requireSharedKey(on: cluster)
-        try cluster.requireUpgraded(settingsLevel: await ShardLevels(operations).required())
+        try cluster.requireSupported("that cluster")
         return cluster
     }
 
@@ -232,6 +227,21 @@ extension FleetCoordinator {
     func describe(_ shard: String, at addresses: [String]) async throws(OperationError) -> ClusterProfile {
         try await profile(at: addresses) { (address) throws(OperationError) in
             try await operations.ask(shard, DescribeCall(), as: .fleet, at: [address])
+        }
+    }
+
+    /// Throws if another shard reports a level below `FeatureLevel.min`. Call it before a setting that such a shard
+    /// could not follow: if it cannot read one, it gets no later ones, including revocations.
+    /// - Parameter toleratesSilence: Whether a shard that does not respond is taken to have that level.
+    func requireSupportedShards(toleratesSilence: Bool = false) async throws(OperationError) {
+        guard let fleet = service.fleet() else { return }
+        let clusters = await operations.askOthers(of: fleet, within: Self.describeMilliseconds) {
+            DescribeCall(timeoutMilliseconds: $0)
+        }
+        for name in fleet.otherShardNames {
+            try clusters[name]?.requireSupported("shard '\(name)'")
+            guard clusters[name] == nil, !toleratesSilence else { continue }
+            throw .unavailable("every shard must confirm that it supports this setting, but '\(name)' does not respond")
         }
     }
 
@@ -269,8 +279,7 @@ extension FleetCoordinator {
         case .denied(let text): return OperationError(.denied("\(text); \(remedy)"))
         case .service(.unavailable(let text)):
             return .unavailable(
-                "nothing was changed, because \(text). Each address must be the HTTP port of a running node, "
-                    + "in a cluster of feature level \(FeatureLevel.fleet)")
+                "nothing was changed, because \(text). Each address must be the HTTP port of a running node")
         default: return error
         }
     }
@@ -286,7 +295,6 @@ extension FleetCoordinator {
     /// Checks that this cluster can become a shard, and returns its identity.
     fileprivate func prepareToEnter(_ caller: Caller) async throws(OperationError) -> UInt64 {
         try await operations.authenticator.authorizeAdmin(caller)
-        try await operations.requireLevel(FeatureLevel.fleet, for: "a fleet", caller)
         guard operations.peers == nil else {
             throw OperationError(
                 .conflict("a shard cannot sync with federation peers; restart the cluster without --quorum-peers"))

@@ -32,12 +32,9 @@ extension FleetCoordinator {
         else { return }
         var page = try await operations.ask(shard, TombstonesCall(), as: .fleet)
         while let last = page.last {
-            try await operations.requireLevel(FeatureLevel.historyFixes, for: "copying them", .fleet)
             try await proposeMove(.recovery(.inherit(deletedIDs: page.map(\.id))))
             page = try await operations.ask(shard, TombstonesCall(after: last), as: .fleet)
         }
-        if service.featureLevel() >= FeatureLevel.historyFixes {
-            try await proposeMove(.recovery(.inherited(epoch: epoch)))
-        }
+        try await proposeMove(.recovery(.inherited(epoch: epoch)))
     }
 }

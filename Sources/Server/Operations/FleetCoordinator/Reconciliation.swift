@@ -93,8 +93,10 @@ extension FleetCoordinator {
     }
 
     /// Throws while the restore of this root, or that of one of some shards, is incomplete.
-    func requireRecovered(and shards: [String] = []) async throws(OperationError) {
-        guard let fleet = service.fleet() else { return }
+    /// - Returns: What those of `shards` that respond say about themselves.
+    @discardableResult
+    func requireRecovered(and shards: [String] = []) async throws(OperationError) -> [String: ClusterProfile] {
+        guard let fleet = service.fleet() else { return [:] }
         if let problem = fleetView.recoveryProblem(fleet) { throw OperationError(.conflict(problem)) }
         let clusters = await operations.collectReplies(from: shards, within: Self.describeMilliseconds) {
             DescribeCall(timeoutMilliseconds: $0)
@@ -102,5 +104,6 @@ extension FleetCoordinator {
         if let problem = clusters.values.compactMap(\.recoveryProblem).min() {
             throw OperationError(.conflict(problem))
         }
+        return clusters
     }
 }

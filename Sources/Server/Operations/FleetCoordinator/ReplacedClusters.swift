@@ -29,7 +29,7 @@ extension FleetCoordinator {
     /// Commits what this node has been told, so that it holds on all nodes and after a restart.
     public func recordReplacement() async {
         let version = fleetView.replacementNotice.version.load(ordering: .relaxed)
-        guard version > 0, let fleet = service.fleet(), service.featureLevel() >= FeatureLevel.historyFixes,
+        guard version > 0, let fleet = service.fleet(),
             version > max(fleet.settingsVersion, fleet.recovery.replacedVersion(of: service.clusterIdentity()))
         else { return }
         do { try await commit(.recovery(.replaced(identity: service.clusterIdentity(), version: version))) } catch {
@@ -37,15 +37,14 @@ extension FleetCoordinator {
         }
     }
 
-    /// Lets a copy of this root know that the original stops serving when it is replaced.
+    /// Lets a copy of this root know that the original stops serving when it is replaced. Only a fleet that was
+    /// founded below feature level 13 lacks that record.
     func recordRootUpgrade() async {
-        guard let fleet = service.fleet(), !fleet.recovery.isRootUpgraded, fleetView.isListed(in: fleet),
-            service.featureLevel() >= FeatureLevel.historyFixes
-        else { return }
+        guard let fleet = service.fleet(), !fleet.recovery.isRootUpgraded, fleetView.isListed(in: fleet) else { return }
         let others = await operations.askOthers(of: fleet, within: Self.describeMilliseconds) {
             DescribeCall(timeoutMilliseconds: $0)
         }
-        guard fleet.otherShardNames.allSatisfy({ others[$0]?.isUpgraded == true }) else { return }
+        guard fleet.otherShardNames.allSatisfy({ others[$0]?.isSupported == true }) else { return }
         do { try await commit(.recovery(.rootUpgraded)) } catch {
             options.logger.debug("the upgrade of this root is not recorded yet: \(error)")
         }

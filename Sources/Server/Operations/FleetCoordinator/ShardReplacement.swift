@@ -62,6 +62,7 @@ extension FleetCoordinator {
             let restored = try await describe(name, at: addresses)
             // The restored root checks too, but may not reach the former one.
             if restored.identity != service.clusterIdentity() {
+                try restored.requireSupported("that cluster")
                 try await checkFormerCluster(of: name, yieldsTo: restored.identity, isForced: isForced)
             }
             return try await replaceRoot(ReplaceRootCall(addresses: addresses, isForced: isForced), as: caller)
@@ -96,9 +97,7 @@ extension FleetCoordinator {
         let restored = try await describe(name, at: addresses)
         try requireSharedKey(on: restored)
         let running = try await checkFormerCluster(of: name, yieldsTo: restored.identity, isForced: isForced)
-        if restored.identity != former.identity {
-            try restored.requireUpgraded(settingsLevel: await ShardLevels(operations).required())
-        }
+        if restored.identity != former.identity { try restored.requireSupported("that cluster") }
         if try fleetView.requireFleet().recovery.awaited.contains(name) {
             try await mergeSettings(of: name, restored, at: addresses)
             try await mergeMap(of: name, restored)
@@ -203,7 +202,7 @@ extension FleetCoordinator {
         let addresses = Set(options.shardAddresses.addresses(of: shard) + shard.addresses).sorted()
         // The wait outlasts an election, so that a cluster which is only busy does not count as lost.
         return await operations.askNodes(of: name, at: addresses, DescribeCall(timeoutMilliseconds: 5_000)).filter {
-            $0.reply.identity != identity && ($0.reply.isListed ?? ($0.reply.identity == shard.identity))
+            $0.reply.identity != identity && $0.reply.isListed != false
         }
     }
 
@@ -214,10 +213,10 @@ extension FleetCoordinator {
         of name: String, yieldsTo identity: UInt64, isForced: Bool
     ) async throws(OperationError) -> [String] {
         let running = try await runningNodes(of: name, except: identity)
-        if let address = running.first(where: { !$0.reply.isUpgraded })?.shard {
+        if let address = running.first(where: { !$0.reply.isSupported })?.shard {
             throw OperationError(
                 .conflict(
-                    "shard '\(name)' still responds at \(address), and its release would go on taking writes after a "
+                    "shard '\(name)' still responds at \(address), and its release could go on taking writes after a "
                         + "replacement; stop it first"))
         }
         guard let address = running.first?.shard, !isForced else { return running.map(\.shard) }
@@ -234,7 +233,7 @@ extension FleetCoordinator {
         let running = await operations.askOthers(of: fleet, within: Self.describeMilliseconds) {
             DescribeCall(timeoutMilliseconds: $0)
         }.filter { $0.value.identity == fleet.shard(named: $0.key)?.identity }
-        let earlier = running.filter { !$0.value.isUpgraded }.keys.min()
+        let earlier = running.filter { !$0.value.isSupported }.keys.min()
         let isRehearsal = fleet.ownShard?.addresses == [Shard.unknownAddress]
         guard earlier != nil || !(fleet.recovery.isRootUpgraded || isRehearsal) else { return }
         let cause = earlier.map { "shard '\($0)' runs" } ?? "this fleet may have a node of"
@@ -305,7 +304,6 @@ extension FleetCoordinator {
         let name = old.shardName
         var warnings: [String] = []
         if !fleetView.isListed(in: old) {
-            try await operations.requireLevel(FeatureLevel.historyFixes, for: "replacing the root", caller)
             await recordReplacement()
             var running = try await checkFormerCluster(of: name, yieldsTo: identity, isForced: isForced)
             let map = try await recoverSettings() ?? old.map

@@ -79,9 +79,7 @@ extension FleetCoordinator {
             throw .unavailable(Self.cleaningText(plan.source))
         }
         guard source.move.phase == .released else { return try await finish(plan, problems: [problem]) }
-        if source.hasWholeSubtree, service.featureLevel() >= FeatureLevel.historyFixes,
-            try plan.revoked(in: fleetView.requireFleet().map) != nil
-        {
+        if source.hasWholeSubtree, try plan.revoked(in: fleetView.requireFleet().map) != nil {
             return try await revoke(plan, because: problem)
         }
         try await finish(plan, warnings: [plan.lostCopyWarning])
@@ -90,9 +88,8 @@ extension FleetCoordinator {
     /// Aborts a move through its target. A source cannot release a subtree whose copy is never sealed.
     /// - Returns: False if the target has a complete copy, or cannot tell.
     func abortWithoutSource(_ plan: LocalMove, because problem: String) async throws(OperationError) -> Bool {
-        guard service.featureLevel() >= FeatureLevel.historyFixes,
-            // The caller reports the silence of the source, which is what an operator has to end.
-            let target = try? await part(of: plan.target, in: plan, after: [.decline([problem])]),
+        // The caller reports the silence of the source, which is what an operator has to end.
+        guard let target = try? await part(of: plan.target, in: plan, after: [.decline([problem])]),
             target.move.phase == .dropping
         else { return false }
         try await revoke(plan, because: problem)
@@ -142,9 +139,6 @@ extension FleetCoordinator {
     }
 
     private func revoke(_ plan: LocalMove, because problem: String) async throws(OperationError) {
-        guard service.featureLevel() >= FeatureLevel.historyFixes else {
-            return try await finish(plan, problems: [problem])
-        }
         try await proposeMove(.move(.revoke(move: plan.number, problems: [problem])))
     }
 

@@ -96,7 +96,7 @@ struct MoveSurveyCall: ShardCall {
     /// The rehearsal ends after this time, and the rest of the pass is extrapolated.
     private static let sampleTime = Duration.seconds(3)
     /// Besides its pass, a pause consists of this many calls to the target and of four commits.
-    private static let calls = 5
+    private static let calls = 6
     private static let commitsTime = Duration.milliseconds(20)
 
     var move: LocalMove
@@ -148,7 +148,6 @@ extension FleetCoordinator {
     func proposeMove(_ command: FleetCommand) async throws(OperationError) -> Bool {
         try fleetView.requireListed()
         let envelope = CommandEnvelope(timeNanoseconds: operations.now().nanoseconds, command: .fleet(command))
-        try await operations.requireLevel(envelope.featureLevel, for: "this step of a move", .fleet)
         let committed: Committed
         do throws(ServiceError) {
             committed = try await service.submit(envelope, timeoutMilliseconds: options.writeTimeoutMilliseconds)
@@ -160,12 +159,6 @@ extension FleetCoordinator {
     }
 
     func differences(from batch: MoveBatch, on shard: String) async throws(OperationError) -> MoveDifferences? {
-        if batch.hasRemovedIDs,
-            try await operations.ask(shard, DescribeCall(), as: .fleet).featureLevel ?? 0 < FeatureLevel.historyFixes
-        {
-            throw OperationError(
-                .conflict("shard '\(shard)' cannot take the ids of removed memories yet; finish upgrading its nodes"))
-        }
         let call = MoveCompareCall(batch: WireBytes(batch.request))
         guard let reply = try await operations.ask(shard, call, as: .fleet) else { return nil }
         return try decoded { () throws(CodecError) in try MoveDifferences(bytes: reply.bytes) }

@@ -182,11 +182,7 @@ public struct MoveDriver: Sendable {
 
     /// Asks the root about a target that has left the move, because a cluster that replaced it never had the copy.
     private func recordedCopy(of move: LocalMove) async throws(OperationError) -> TargetCopy {
-        do { return try await end(of: move) == .done ? .active : .lost } catch {
-            // A root of version 0.2.0 begins the next move without waiting for the source.
-            guard error.unavailability?.contains("does not know the call") == true else { throw error }
-            return .active
-        }
+        try await end(of: move) == .done ? .active : .lost
     }
 
     private static func numberProblem(_ move: LocalMove, on shard: String) -> String {
@@ -327,6 +323,8 @@ public struct MoveDriver: Sendable {
             return try await take(.abort([Self.numberProblem(move, on: move.target)]), of: move)
         default: return try await take(.abort(target.problems), of: move)
         }
+        // The root has not checked a target that was silent when the move began.
+        try await operations.ask(move.target, DescribeCall(), as: .fleet).requireSupported("shard '\(move.target)'")
         pass = Pass(move: move, startNanoseconds: operations.now().nanoseconds)
         return .advanced
     }
@@ -396,12 +394,5 @@ public struct MoveDriver: Sendable {
             return try await freeze(move, afterPassOf: now - done.startNanoseconds)
         }
         return .advanced
-    }
-}
-
-extension OperationError {
-    /// Why a step of a move has failed, in words for an operator.
-    var moveDelay: String {
-        if case .service(.storage(let text)) = reason { text } else { unavailability ?? description }
     }
 }

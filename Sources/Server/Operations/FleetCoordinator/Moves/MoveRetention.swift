@@ -48,12 +48,10 @@ extension FleetCoordinator {
     private func limitDifferences(of move: LocalMove) async throws(OperationError) -> [LimitDifference] {
         let source = try await limits(of: move.source)
         let target = try await limits(of: move.target)
-        return Set(source.keys).union(target.keys).sorted().map { name in
-            // A release that lacks a limit does not enforce it.
-            LimitDifference(
-                move: move, name: name, source: source[name] ?? Retention.unlimitedBytes,
-                target: target[name] ?? Retention.unlimitedBytes)
-        }.filter { $0.source != $0.target }
+        return source.keys.sorted().compactMap { name in
+            guard let own = source[name], let other = target[name], own != other else { return nil }
+            return LimitDifference(move: move, name: name, source: own, target: other)
+        }
     }
 
     private func limits(of shard: String) async throws(OperationError) -> [String: Int64] {
@@ -64,7 +62,6 @@ extension FleetCoordinator {
                 return limits.values
             }
         }
-        // Unlike a new `ShardCall`, the public route is answered by every release that can be a shard.
         var request = ShardRequest(
             method: "GET", target: "/api/v2/retention", headers: [], body: [], isRepeatable: true)
         request.timeoutMilliseconds = Self.limitsMilliseconds

@@ -187,8 +187,17 @@ extension FleetCoordinator {
         } catch {
             throw OperationError(.conflict(error.message))
         }
-        try await requireRecovered(and: [plan.source, target])
+        let parties = [plan.source, target]
+        let clusters = try await requireRecovered(and: parties)
+        for name in parties { try clusters[name]?.requireSupported("shard '\(name)'") }
         try await operations.requireResidency(on: target, under: plan.applied(to: fleet.map))
         return plan
+    }
+}
+
+extension OperationError {
+    /// Why a step of a move has failed, in words for an operator.
+    var moveDelay: String {
+        if case .service(.storage(let text)) = reason { text } else { unavailability ?? description }
     }
 }
