@@ -21,7 +21,7 @@ struct RecallTerms {
     private static let compoundsMax = 8
     /// Maximum number of parts in a compound, because each part makes the phrase query slower.
     private static let partsMax = 16
-    /// Maximum number of tokens in what readers see as a single word. The index splits Thai and Hindi at vowel signs.
+    /// Maximum number of runs of letters and digits in a word, which marks such as vowel signs also separate.
     private static let fragmentsMax = 64
     /// Shorter words are not inflected.
     private static let inflectedLengthMin = 3

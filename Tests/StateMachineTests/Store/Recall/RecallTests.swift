@@ -234,7 +234,7 @@ private struct ReferenceRanking {
     @Test func `no query text causes a syntax error`() throws {
         let test = try TestStore.readable()
         try test.apply(.store(storing("a", content: "an empty cup")))
-        #expect(try test.search("\"\"") == ["a"], "the fallback finds the word empty")
+        #expect(try test.search("\"\"") == [], "a query without words matches no row")
         var random = SplitMix64(seed: 3)
         let pieces = [
             "\"", "'", "*", "(", ")", "NEAR", "AND", "-", ":", "^", "\u{0}", "\u{200B}", "title", "{", "+", "\\", "%",

@@ -120,7 +120,7 @@ import Testing
         let talk = String(repeating: "I don't know why it doesn't start, I can't at 10:30 fore\u{302}t ", count: 9)
         #expect(
             RecallTerms(talk + "2026-03-09").terms.map(\.forms.first) == [
-                "start", "10:30", "fore\u{302}t", "2026-03-09",
+                "start", "10:30", "foret", "2026-03-09",
             ])
         let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
@@ -133,14 +133,12 @@ import Testing
         #expect(try Self.ids(test, RecallQuery(context: blob + " lantern", limit: 3)) == ["answer"])
     }
 
-    @Test func `a script that the index splits at vowels is matched whole, within the same limits`() throws {
+    @Test func `Thai is matched by its n-grams, and a repeated one is searched for once`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "กา \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "กินข้าว")))
         #expect(try Self.ids(test, RecallQuery(context: "กินข้าว", limit: 3)) == ["answer"])
-        let pieces = { (count: Int) in String(repeating: "กิ", count: count) }
-        #expect(RecallTerms(pieces(64)).terms.map(\.forms) == [[pieces(64)]])
-        #expect(RecallTerms(pieces(65)).terms.map(\.forms) == [[]])
+        #expect(RecallTerms(String(repeating: "กิ", count: 65)).terms.map(\.forms) == [["กิก"], ["\u{0E34}กิ"]])
     }
 
     @Test func `an unknown compound word weighs no more than an unknown simple word`() throws {
