@@ -176,10 +176,11 @@ public final class Simulation: @unchecked Sendable {
             outcome.counters.count(.stoppedByFullDisk)
         } else if Self.isInjected(reason) {
             outcome.counters.count(.stoppedByDiskError)
-        } else if node.isOlderBuild, plan.cluster.core.featureLevelMin > 0, reason.contains("a newer build") {
-            // The level rose while the node did not respond. An operator would follow the message.
+        } else if plan.cluster.core.featureLevelMin > 0, reason.contains("a newer build") {
+            // The level rose while the node did not respond. An operator would follow the message, in any phase.
             outcome.counters.count(.olderBuildStopped)
             node.isOlderBuild = false
+            if phase != .safety { cluster.time.schedule(afterNanoseconds: 500_000_000) { [self] in start(id) } }
         } else if !node.isDamaged, !(node.wasRemoved && reason.contains("needs a newer build")) {
             // A removed node may still receive entries that need a newer build, so that halt is expected.
             recordFinding(.correctness, "\(id) stopped itself: \(reason)")
