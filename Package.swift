@@ -360,7 +360,7 @@ let tests: [Target] = [
             "Client", "ClusterTools", "Drills", "JSON", "MCPRelay", "Posix", "Randomness", "Report", "StateMachine",
             "TestSupport",
         ]),
-    .testTarget(name: "CombinationsTests", dependencies: ["Combinations", "Operations"]),
+    .testTarget(name: "CombinationsTests", dependencies: ["Combinations", "JSON", "Operations"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON", "StoreAccess", "TestSupport"]),
     .testTarget(
         name: "DrillsTests",

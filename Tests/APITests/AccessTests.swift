@@ -42,13 +42,4 @@ struct AccessTests {
         }
         #expect(try await operations.list(ListQuery(agentID: "ada"), Caller(permissions: .read)).value.count == 1)
     }
-
-    @Test func `no GET route returns a server error at feature level 0`() async throws {
-        let fixture = try APIFixture(featureLevel: 0)
-        // These routes answer 503 with the reason until the cluster has the feature level that they need.
-        let later = ["watch", "history", "undo", "retention", "feed"]
-        for route in Route.all where route.method == "GET" && !later.contains(where: route.pattern.hasSuffix) {
-            #expect(await fixture.api.respond(to: Self.request(route)).status < 500, "\(route.label)")
-        }
-    }
 }

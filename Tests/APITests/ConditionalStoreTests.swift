@@ -63,8 +63,6 @@ import Testing
         expectSame(await store("a", Self.absent, ("If-Match", "*")).status, 400)
         let bulk = await node.fixture.send("POST", "/api/v1/memories/bulk", headers: [Self.absent], json: "[]")
         expectSame(bulk.status, 400)
-        let old = try PolicyNode(isLocal: true, featureLevel: FeatureLevel.history)
-        expectSame(await store("a", Self.absent, on: old).status, 503)
     }
 
     @Test func `a condition is checked when a store is queued and when it is approved, also after an import`()

@@ -48,11 +48,6 @@ import Testing
         await (try KeyedNode()).expect(400, "GET /api/v2/feed?\(query)", by: nil)
     }
 
-    @Test func `the feed needs feature level 11`() async throws {
-        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.records))
-        await node.expect(503, "GET /api/v2/feed", by: nil)
-    }
-
     @Test func `a query has words, and no vector without a model`() async throws {
         let node = try KeyedNode()
         let terms = await node.expect(200, "POST /api/v2/feed/query", "{'text':'The C# way, the'}", by: nil)

@@ -247,33 +247,4 @@ import Testing
         #expect(later["tree"]?["children"]?.arrayValue?.map { $0["name"] } == ["A", "a", "ab"])
         #expect(await fixture.send("GET", "/api/v1/taxonomy?prefix=ab").json["total_count"] == 1)
     }
-
-    @Test("a node that has not caught up does not propose a write that bypasses policies")
-    func behind() async throws {
-        // A node that has applied no entries does not know the cluster's feature level yet.
-        let fixture = try APIFixture(featureLevel: 0)
-        let service = fixture.service
-        service.interpose {
-            do { try service.raise(to: FeatureLevel.max) } catch { Issue.record("\(error)") }
-        }
-        #expect(await Self.store(fixture, "t", as: "ada").status == 201)
-        guard case .governed = service.submitted.last?.command else {
-            Issue.record("proposed as \(String(describing: service.submitted.last?.command))")
-            return
-        }
-        #expect(service.barriers == [.linearizable])
-    }
-
-    @Test func `a node that has just joined catches up before a bulk store, which then keeps its agent`() async throws {
-        let fixture = try APIFixture(featureLevel: 0)
-        let service = fixture.service
-        service.interpose {
-            do { try service.raise(to: FeatureLevel.max) } catch { Issue.record("\(error)") }
-        }
-        let stored = await fixture.send(
-            "POST", "/api/v1/memories/bulk", headers: [("X-Agent-Id", "ada")], json: #"[{"title":"t","content":"c"}]"#)
-        #expect(stored.status == 200)
-        let changes = try service.store.read { reader throws(StoreError) in try reader.changes(after: 0, limit: 9) }
-        #expect(changes.changes.map(\.agentID) == ["ada"])
-    }
 }

@@ -135,15 +135,15 @@ struct LaterFactTests {
         expectSame(Self.texts(await remember("We deploy on Fridays", by: "web")["related"]), ["We deploy on Tuesdays"])
     }
 
-    @Test(arguments: [FeatureLevel.historyFixes - 1, FeatureLevel.historyFixes])
-    func `from level 13 on, a correction reuses the memory that has its text`(level: UInt16) async throws {
-        let fixture = try APIFixture(featureLevel: level)
+    @Test func `a correction reuses the memory that has its text`() async throws {
+        let fixture = try APIFixture()
         let old = try await fixture.create(#"{"title":"Day","content":"Tuesdays","tags":["ops"],"metadata":{"a":1}}"#)
         let body = #"{"content":"We deploy on Fridays"}"#
         let new = await fixture.send("POST", "/api/v2/remember", json: body).json
         let corrected = await fixture.send("POST", "/api/v2/memories/\(old)/correct", json: body).json
-        expectSame(corrected["id"] == new["id"], level == FeatureLevel.historyFixes)
-        #expect(corrected["tags"] == ["ops"] && corrected["metadata"]?["a"] == 1)
+        expectSame(corrected["id"], try #require(new["id"]))
+        #expect(corrected["tags"] == ["ops"])
+        #expect(corrected["metadata"]?["a"] == 1)
     }
 
     @Test func `a model that does not answer does not fail the write`() async throws {

@@ -167,9 +167,8 @@ struct LeaseTests {
         await node.under(new).with("Idempotency-Key", "late").store(201, "u", in: "team", by: nil)
     }
 
-    @Test(arguments: [FeatureLevel.historyFixes - 1, FeatureLevel.historyFixes])
-    func `a write under several leases needs all of them`(level: UInt16) async throws {
-        let node = try Node(LocalService(featureLevel: level))
+    @Test func `a write under several leases needs all of them`() async throws {
+        let node = try Node(LocalService())
         let token = await node.acquire()
         let other = await node.keyed.expect(200, "POST /api/v2/leases/a,b", "{'ttl_secs':60}", by: nil)
         let (first, second) = ("team/job/\(token)", "a,b/\(other["token"]?.text ?? "")")

@@ -222,16 +222,6 @@ import Testing
         #expect(bulk.status == 200 && bulk.json["created"] == 1)
     }
 
-    @Test("at feature level 0, memories are served and only level 0 commands are proposed")
-    func earlierLevel() async throws {
-        let fixture = try APIFixture(featureLevel: 0)
-        let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
-        #expect(await fixture.send("GET", "/api/v1/links/\(id)").text == #"{"links":[]}"#)
-        #expect(await fixture.send("GET", "/api/v1/pending").json["count"] == 0)
-        #expect(await fixture.send("DELETE", "/api/v1/memories/\(id)").status == 200)
-        #expect(fixture.service.submitted.allSatisfy { $0.command.featureLevel == 0 })
-    }
-
     @Test("check_duplicate validates its input and returns 503 without an embedder")
     func duplicates() async throws {
         let fixture = try APIFixture()

@@ -149,19 +149,4 @@ struct RecordTests {
             400, Self.write, Self.steps(Self.put("'a'", "k", "'value':1,'vector':[1,2,3]")), by: "root")
         #expect(long.text.contains("has 3 numbers, but the vectors in its space have 2"))
     }
-
-    @Test func `below feature level 11 only requests with a vector get 503`() async throws {
-        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.records))
-        await node.expect(503, Self.write, Self.steps(Self.put("'s'", "k", "'value':1,'vector':[1]")), by: nil)
-        await node.expect(503, Self.read, "{'reads':[{'prefix':[],'vector':[1]}]}", by: nil)
-        await node.expect(200, Self.write, Self.steps(Self.put("'s'"), Self.put("'s'")), by: nil)
-        #expect(await Self.found(node, "{'prefix':[],'with_vectors':true}").count == 1)
-    }
-
-    @Test func `below feature level 10 every route answers 503`() async throws {
-        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.history))
-        for (line, body) in [(Self.write, Self.steps()), (Self.read, "{'reads':[]}"), (Self.spaces, "{}")] {
-            await node.expect(503, line, body, by: nil)
-        }
-    }
 }

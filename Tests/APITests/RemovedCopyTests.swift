@@ -35,7 +35,9 @@ import Testing
     }
 
     private func marks(_ path: String) async -> [Substring] {
-        Set(await node.call("GET \(path)", by: "root").text.matches(of: /mark(\d)/).map(\.1)).sorted()
+        let response = await node.call("GET \(path)", by: "root")
+        #expect(response.status == 200, "\(path): \(response.text)")
+        return Set(response.text.matches(of: /mark(\d)/).map(\.1)).sorted()
     }
 
     @Test func `a purge leaves the versions in namespaces that its key cannot write`() async {
@@ -46,7 +48,7 @@ import Testing
         await send("POST archive", "{'ids':['\(id)']}", by: "ada")
         await send("DELETE archive", by: "ada")
         expectSame(await marks("/api/v2/memories/\(id)/history"), ["2", "3"])
-        #expect(await !marks("/api/v2/audit").contains("4"))
+        expectSame(await marks("/api/v2/audit"), ["2", "3"])
     }
 
     @Test func `an earlier text in the archive is not taken for the deleted memory`() async {

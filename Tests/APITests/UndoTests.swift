@@ -102,13 +102,17 @@ import Testing
     }
 
     @Test mutating func `a memory that was deleted before the upgrade comes back with its links`() async throws {
-        node = try await KeyedNode.withTeams(featureLevel: FeatureLevel.fleet)
-        await node.grant("rita", "write:red/**")
         let old = await store("port")
-        let correction = await correct(old, "49222")
+        // A correction that inherits tags or metadata would need level 16.
+        let body = "{'content':'49222','tags':[],'metadata':{}}"
+        let corrected = await node.call("POST /api/v2/memories/\(old)/correct", body, by: "red")
+        let correction = try #require(corrected.json["id"]?.stringValue)
         let before = await state()
         for id in [correction, old] { await remove(id) }
-        try node.service.raise(to: FeatureLevel.max)
+        let upgraded = try LocalService(featureLevel: FeatureLevel.fleet)
+        for envelope in node.service.submitted { _ = try await upgraded.submit(envelope, timeoutMilliseconds: 1_000) }
+        try upgraded.raise(to: FeatureLevel.max)
+        node = try KeyedNode(ahead: upgraded)
         for id in [correction, old] { await revertToFirst(200, id) }
         expectSame(await state(), before)
     }

@@ -200,12 +200,6 @@ import Testing
         await node.expect(200, "GET /api/v2/watch?after=\(now)", by: nil)
     }
 
-    @Test func `a cluster below level 9 issues no position and refuses a watch`() async throws {
-        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.history - 1))
-        #expect(await node.call("GET memories", by: nil).headers["x-mneme-position"] == nil)
-        await node.expect(503, "GET /api/v2/watch", by: nil)
-    }
-
     @Test func `a node that is behind a position catches up`() async throws {
         let current = try KeyedNode()
         await current.store(201, "seen", in: "n", by: nil)

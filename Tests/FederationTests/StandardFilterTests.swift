@@ -8,7 +8,7 @@ import Testing
 @testable import Federation
 @testable import TestSupport
 
-/// What copies and retries do to the standard of a peer at feature level 13, which does not order standards.
+/// What copies and retries do to the standard of a peer that, like v0.6.3, does not order standards.
 @Suite struct StandardFilterTests {
     /// Replaces the peer's response by a status, given the request's method and number.
     private typealias Fault = @Sendable (String, Int) -> Int?
@@ -21,12 +21,14 @@ import Testing
     private struct Stores {
         let own: APIFixture
         let peer: APIFixture
+        let peerOrdersStandards: Bool
         let log = Log()
         var ids: [String: String] = [:]
 
-        init(ownLevel: UInt16 = 14, peerLevel: UInt16 = 13) async throws {
-            own = try APIFixture(featureLevel: ownLevel)
-            peer = try APIFixture(featureLevel: peerLevel, identity: 2)
+        init(peerOrdersStandards: Bool = false) async throws {
+            self.peerOrdersStandards = peerOrdersStandards
+            own = try APIFixture()
+            peer = try APIFixture(identity: 2)
             try await record([])
             for title in ["other", "former", "current"] {
                 ids[title] = try await own.create(#"{"title":"\#(title)","content":"c","tier":"long"}"#)
@@ -65,6 +67,7 @@ import Testing
 
         func deliver(_ items: [PushItem], fault: @escaping Fault = { _, _ in nil }) async throws -> [PushRejection?] {
             let count = Atomic(0)
+            let isOrdering = peerOrdersStandards
             let client = PeerClient(quorumTimeoutMilliseconds: 1_000) { [peer] request in
                 func response(_ status: Int, _ body: String) -> HTTPResponse {
                     let head = ByteBuffer(string: "HTTP/1.1 \(status) x\r\n\r\n")
@@ -74,10 +77,13 @@ import Testing
                 if let status = fault(request.method, number) { return response(status, "no") }
                 let reply = await peer.send(
                     request.method, request.target, json: String(decoding: request.body, as: UTF8.self))
-                return response(Int(reply.status), reply.text)
+                let claim = #""orders_standards":"#
+                return response(Int(reply.status), reply.text.replacing(claim + "true", with: claim + "\(isOrdering)"))
             }
+            // A store applies the standards of a sender without an id in order of arrival.
             let context = PeerContext(
-                address: "peer", client: client, sender: "host:test", service: own.service, storeID: { "own" },
+                address: "peer", client: client, sender: "host:test", service: own.service,
+                storeID: { isOrdering ? "own" : nil },
                 nowNanoseconds: { 0 }, notice: { [log] message in log.messages.withLock { $0.append(message) } })
             var planner = PushPlanner(context)
             let deadLetters = try await planner.send(items)
@@ -93,9 +99,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [nil, "former", "current"], [UInt16(13), 14])
-    func `a peer that is behind gets the standard and its removal`(state: String?, level: UInt16) async throws {
-        let stores = try await Stores(ownLevel: level)
+    @Test(arguments: [nil, "former", "current"])
+    func `a peer that is behind gets the standard and its removal`(state: String?) async throws {
+        let stores = try await Stores()
         for expected in ["current", nil] {
             await stores.bind(expected, at: stores.own)
             await stores.bind(state, at: stores.peer)
@@ -129,7 +135,7 @@ import Testing
     }
 
     @Test func `a peer that orders standards is not read`() async throws {
-        let stores = try await Stores(peerLevel: 14)
+        let stores = try await Stores(peerOrdersStandards: true)
         #expect(try await stores.copy(isAcknowledged: true) { method, _ in method == "GET" ? 500 : nil }.isEmpty)
         #expect(await stores.peerStandard == "current")
     }

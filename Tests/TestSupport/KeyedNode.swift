@@ -15,6 +15,8 @@ struct KeyedNode {
     var api: MemoryAPI
     var source = RequestSource(address: "127.0.0.1")
     var headers: [(String, String)] = []
+    /// If set, it gets the requests in place of `api`.
+    var remote: (@Sendable (APIRequest) async -> APIResponse)?
 
     /// - Parameter behind: The older state that this node has applied, while the cluster is at `ahead`.
     init(_ auth: AuthOptions = AuthOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
@@ -84,6 +86,7 @@ struct KeyedNode {
             )
         }
         request.source = source
+        if let remote { return await remote(request) }
         return await api.respond(to: request)
     }
 

@@ -18,6 +18,7 @@ extension ServiceDouble {
     }
 
     public func isApplyHung() -> Bool { false }
+    public func isReadable() -> Bool { true }
     public func lastLeaseChange() -> UInt64? { nil }
     public func lastLinkVersion() -> UInt64 { .max }
     public func clusterIdentity() -> UInt64 { 0 }

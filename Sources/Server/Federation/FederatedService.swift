@@ -7,12 +7,9 @@ import Service
 struct FederatedService<Base: MemoryService>: MemoryService {
     let base: Base
     let gate: QuorumGate
-    private let startedAt = ContinuousClock.now
-    /// How long after startup writes wait for peers regardless of the feature level. This covers a new cluster, which
-    /// reaches `FeatureLevel.changeStream` as soon as it has a leader.
-    private static var startupPeriod: Duration { .seconds(5) }
 
     func isApplyHung() -> Bool { base.isApplyHung() }
+    func isReadable() -> Bool { base.isReadable() }
 
     func admit(
         _ size: WriteSize, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?
@@ -28,7 +25,7 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int, in turn: WriteTurn?
     ) async throws(ServiceError) -> Committed {
         var committed = try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds, in: turn)
-        if envelope.command.waitsForPeers, committed.outcome.isPushedToPeers, canPushToPeers {
+        if envelope.command.waitsForPeers, committed.outcome.isPushedToPeers {
             committed.quorum = await gate.wait(forIndex: await firstIndex(of: envelope, committed))
         }
         return committed
@@ -41,12 +38,6 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         // The write is committed, so a failed read must not fail it. It then waits for the newest change.
         let first = try? await base.read { (reader) throws(StoreError) in try reader.firstIndex(of: envelope) }
         return first ?? committed.index
-    }
-
-    /// Whether changes can be pushed to peers. Below `FeatureLevel.changeStream` changes are not recorded, so nothing
-    /// is pushed and writes do not wait for peers until every member is upgraded.
-    private var canPushToPeers: Bool {
-        featureLevel() >= FeatureLevel.changeStream || ContinuousClock.now - startedAt < Self.startupPeriod
     }
 
     func featureLevel() -> UInt16 { base.featureLevel() }

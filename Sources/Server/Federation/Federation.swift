@@ -65,17 +65,8 @@ public final class Federation: Sendable {
     /// Replicates with the peers whenever this node is the leader, until the task is cancelled.
     public func run() async {
         logger.notice("federation sends the memories of every namespace to the peers, but no records, keys or history")
-        var hasLogged = false
         while !Task.isCancelled {
-            if let index = leadsSince() {
-                if service.featureLevel() >= FeatureLevel.changeStream {
-                    await runAsLeader(since: index)
-                } else if !hasLogged {
-                    hasLogged = true
-                    logger.notice(
-                        "peer replication and write quorums are disabled until every cluster member is upgraded")
-                }
-            }
+            if let index = leadsSince() { await runAsLeader(since: index) }
             await Task.pause(for: Self.leadershipPoll)
         }
     }

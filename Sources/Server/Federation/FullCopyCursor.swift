@@ -39,7 +39,7 @@ struct FullCopyCursor: Hashable, Sendable {
     }
 
     /// The persisted form. Fields are joined by the ASCII unit separator, which cannot occur in an id or namespace.
-    /// The acknowledgement comes last, where an earlier release ignores it, apart from starting the links again.
+    /// The acknowledgement, if any, comes last.
     var text: String {
         let rest = acked == 0 ? position : (0..<Self.positionFieldsMax).map(field) + ["\(acked)", ackedAt ?? ""]
         return (["\(through)", stage.rawValue] + rest).joined(separator: "\u{1F}")
@@ -151,7 +151,7 @@ struct FullCopyCursor: Hashable, Sendable {
     }
 
     /// Reads a page of cleared standards and removed links, or returns nil after the last. Their position is a fourth
-    /// field of the first stage, because a leader of an earlier release abandons a copy whose stage it does not know.
+    /// field of the first stage.
     private func bindingRemovals(_ reader: StoreReader) throws(StoreError) -> ([PushItem], FullCopyCursor?)? {
         guard field(2).isEmpty else { return nil }
         let found = try reader.bindingRemovals(after: Int64(field(3)) ?? Int64(field(0)) ?? 0, limit: Self.pageMax)

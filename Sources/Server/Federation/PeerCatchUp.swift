@@ -162,9 +162,7 @@ package struct PeerCatchUp: Sendable {
             }
             var command = PushCommand(sender: peer.address, origin: peer.address, at: at)
             command.memories = part.map { ImportedMemory($0) }
-            if peer.service.featureLevel() >= FeatureLevel.mergeAndAuthFixes, let storeID = page.storeID,
-                Validation.agentID(storeID) == nil
-            {
+            if let storeID = page.storeID, Validation.agentID(storeID) == nil {
                 let ids = Set(part.map(\.id))
                 command.storeID = storeID
                 command.revivalTimes = Array(page.revivals.filter { ids.contains($0.id) }.prefix(part.count))

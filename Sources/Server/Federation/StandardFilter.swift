@@ -1,6 +1,6 @@
 import MnemeStore
 
-/// Guards the standards of a peer that applies them in order of arrival, as v0.6.3 and feature levels below 14 do.
+/// Guards the standards of a peer that applies them in order of arrival, as v0.6.3 does.
 ///
 /// A standard that is sent outside the change stream replaces only what its `PushItem.Replaceable` allows, which is never
 /// a standard that only the peer has had. Other differences become dead letters, so that an operator sees them. No

@@ -148,43 +148,59 @@ struct NodeRuntime {
         return ReplicatedMemoryService(node: node, store: store, readers: readers, context: nodeContext)
     }
 
-    /// Starts the node's background jobs.
-    func startBackground(
+    /// Starts the node's background jobs. Those that use the store wait until it is readable.
+    func startJobs(
         _ service: ReplicatedMemoryService, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockSyncJob,
         _ operations: MemoryOperations, logger: Logger
     ) -> [Task<Void, Never>] {
         let activity = activity
         store.observeCommits { activity.signal() }
-        let housekeeping = makeHousekeeping(service, node, logger: logger)
-        let webhooks = makeWebhooks(service, node, logger: logger)
         let migrator = makeRowMigrator(service, node, logger: logger)
         let addressUpdates = AddressUpdateJob(node: node, transport: transport, logger: logger)
-        var tasks = [
-            Task { await housekeeping.run() }, Task { await webhooks.run(activity) }, Task { await clockSync.run() },
-            Task { await migrator.run() }, Task { await addressUpdates.run(activity) },
+        let folders = models.folders + [directory.logDisk.path, directory.storePath]
+        let waitingJobs =
+            storeJobs(service, node, federation, clockSync, logger: logger)
+            + fleetJobs(service, node, operations, logger: logger)
+        return [
+            Task { await service.runWhenReadable(waitingJobs) },
+            Task { await migrator.run() },
+            Task { await addressUpdates.run(activity) },
+            Task { [certificates] in await certificates.run() },
+            Task { [leaders, clusterClock] in await leaders.run(node, activity, clock: clusterClock) },
+            Task { [reranking] in await reranking.run(activity, logger: logger) },
+            Task { await FolderWatch.run(folders) { activity.signal() } },
+            Task { await ResourceLimits().monitor(activity, logger: logger) },
+            startSigningKeyRefresh(operations.authenticator),
         ]
-        tasks.append(Task { await housekeeping.collectRecords() })
-        tasks.append(Task { [certificates] in await certificates.run() })
-        tasks.append(Task { [leaders, clusterClock] in await leaders.run(node, activity, clock: clusterClock) })
-        tasks.append(
-            Task { [leaseTimer] in
-                await leaseTimer.run(service, activity, isLeader: { node.status.role == .leader }, logger: logger)
-            })
-        if let federation { tasks.append(Task { await federation.run() }) }
+    }
+
+    /// Returns the jobs that read or write the store.
+    private func storeJobs(
+        _ service: ReplicatedMemoryService, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockSyncJob,
+        logger: Logger
+    ) -> [@Sendable () async -> Void] {
+        let activity = activity
+        let housekeeping = makeHousekeeping(service, node, logger: logger)
+        let webhooks = makeWebhooks(service, node, logger: logger)
+        let backlog = makeBacklog(service, node, logger: logger)
         let modelSync = ModelSyncJob(
             nodeID: configuration.nodeID, service: service, store: store, models: models, clock: clusterClock,
             logger: logger)
-        tasks.append(Task { await modelSync.run() })
-        tasks.append(Task { [reranking] in await reranking.run(activity, logger: logger) })
-        let folders = models.folders + [directory.logDisk.path, directory.storePath]
-        tasks.append(Task { await FolderWatch.run(folders) { activity.signal() } })
         let scrub = ScrubJob(
             node: node, service: service, store: store, dataDirectory: configuration.dataDirectory, logger: logger)
-        tasks.append(Task { await scrub.run() })
-        tasks.append(Task { await ResourceLimits().monitor(activity, logger: logger) })
-        tasks.append(startSigningKeyRefresh(operations.authenticator))
-        if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
-        return tasks
+        return [
+            { await clockSync.run() },
+            { await housekeeping.run() },
+            { await housekeeping.collectRecords() },
+            { await webhooks.run(activity) },
+            { [leaseTimer] in
+                await leaseTimer.run(service, activity, isLeader: { node.status.role == .leader }, logger: logger)
+            },
+            { await federation?.run() },
+            { await modelSync.run() },
+            { await backlog?.run() },
+            { await scrub.run() },
+        ]
     }
 
     /// Keeps the signing keys of identity providers up to date. An idle node's activity is signalled often enough.
@@ -194,19 +210,17 @@ struct NodeRuntime {
         }
     }
 
-    /// Starts the jobs that do nothing outside a fleet, except to report a site that the flags name.
-    func startFleetJobs(
+    /// Returns the jobs that do nothing outside a fleet, except to report a site that the flags name.
+    private func fleetJobs(
         _ service: ReplicatedMemoryService, _ node: RaftNode, _ operations: MemoryOperations, logger: Logger
-    ) async -> [Task<Void, Never>] {
-        // The HTTP ports are still closed, so a former shard acknowledges nothing that it could have refused.
-        await FleetCoordinator(operations).confirmMembership()
+    ) -> [@Sendable () async -> Void] {
         let site = SiteJob(configuration: configuration, port: httpPort, node: node, service: service, logger: logger)
         let rounds = GossipJob(
             driver: gossip, operations: operations, service: service,
             save: { [disk = directory.logDisk, queue = threads.marks] records in
                 queue.submit { GossipFile.write(records, to: disk, logger: logger) }
             })
-        let fleetJobs = Task { [listener = activity.makeListener()] in
+        let shardJobs: @Sendable () async -> Void = { [listener = activity.makeListener()] in
             while service.fleet() == nil {
                 guard await listener.wait(atLeast: .milliseconds(250)) else { return }
             }
@@ -215,7 +229,7 @@ struct NodeRuntime {
             await MoveDriver(operations).run { node.status.role == .leader }
             _ = await (gossip, settings)
         }
-        return [Task { await site.run() }, fleetJobs]
+        return [{ await site.run() }, shardJobs]
     }
 
     func makeHousekeeping(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> Housekeeping {

@@ -93,8 +93,9 @@ public final class NodeServer: Sendable {
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
         let api = runtime.makeAPI(service, node, federation, clockSync, listener: httpOptions, logger: logger)
         let listeners = makeListeners(api, runtime, files, options: httpOptions, raftAddress: raftAddress, ready: ready)
-        var background = runtime.startBackground(service, node, federation, clockSync, api.operations, logger: logger)
-        background += await runtime.startFleetJobs(service, node, api.operations, logger: logger)
+        // The HTTP ports are still closed, so a former shard acknowledges nothing that it could have refused.
+        await FleetCoordinator(api.operations).confirmMembership()
+        var background = runtime.startJobs(service, node, federation, clockSync, api.operations, logger: logger)
         background.append(Task { [activity = runtime.activity] in await files.monitor(activity) })
         if let personal = configuration.personal {
             let leases = runtime.leaseTimer
@@ -104,17 +105,24 @@ public final class NodeServer: Sendable {
         defer { for task in background { task.cancel() } }
         store.startVerifyingVectors()
         let end = try await serve(listeners, service, until: stopSignal ?? TerminationSignal.stream(), ending)
+        try await shutDown(runtime, service, background, after: end)
+        return end
+    }
+
+    private func shutDown(
+        _ runtime: NodeRuntime, _ service: ReplicatedMemoryService, _ background: [Task<Void, Never>],
+        after end: StopReason
+    ) async throws {
         logger.info("stopping")
         if end == .stopped { await service.touches.drain() }
         for task in background { task.cancel() }
         // Stopping the node fails the proposals that the background tasks wait for. Their event loops stop afterwards.
-        if end != .removed { await stop(node) }
+        if end != .removed { await stop(service.node) }
         if await !BackgroundTasks.waitUntilFinished(background, within: Self.stopGrace) {
             logger.warning("background tasks did not stop within \(Self.stopGrace)")
         }
         try await runtime.stop()
         logger.info("stopped")
-        return end
     }
 
     private func openStore(in directory: DataDirectory, _ models: NodeModels, connections: Int) throws -> MemoryStore {

@@ -50,7 +50,7 @@ extension MemoryOperations {
     func admit(_ size: WriteSize, _ caller: Caller) async throws(OperationError) -> Caller {
         // A write must not wait for room that it occupies itself.
         caller.turn?.end()
-        // Clients of earlier releases may not retry, so a write waits long before it is refused. A shard that forwards a
+        // A client may not retry, so a write waits long before it is refused. A shard that forwards a
         // request gives up sooner.
         let totalMax = (caller.isForwarded ? 2 : 6) * options.writeTimeoutMilliseconds
         let total = caller.milliseconds(atMost: min(totalMax, caller.waitMillisecondsMax))

@@ -182,11 +182,6 @@ public final class EmbeddingService: Sendable {
         }
     }
 
-    /// Pairs the digest of a text with its encoded vector, as stored in a command.
-    public static func entry(_ text: String, _ vector: [Float]) -> TextVectors.Entry {
-        TextVectors.Entry(text: TextDigest(text), vector: VectorBytes.bytes(vector))
-    }
-
     /// Embeds stored texts for the backlog.
     /// - Parameter threads: Where a local model computes, so that it does not occupy the pool that serves queries.
     /// - Returns: Nil if the endpoint fails. Otherwise a vector for each text, or nil for a text that it refuses.

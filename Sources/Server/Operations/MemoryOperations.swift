@@ -173,7 +173,7 @@ public final class MemoryOperations: Sendable {
     func readIfPossible<Value: Sendable>(
         _ name: String, _ caller: Caller, isBrief: Bool = false, _ body: @escaping Read<Value>
     ) async -> Value? {
-        guard !service.isApplyHung() else { return nil }
+        guard service.canReadPromptly() else { return nil }
         // The caller can respond without the value.
         do { return try await read(name, caller, isBrief: isBrief, body).value } catch { return nil }
     }
@@ -201,8 +201,10 @@ public final class MemoryOperations: Sendable {
             command: command, vectors: vectors, caller: caller.effectiveAgentID)
         // A write under an ended lease is still proposed, so that a retry gets its first outcome.
         envelope.leases = ended.map { [$0] } ?? leases
-        envelope.options = try await supportedOptions(commandOptions, caller)
-        if authenticator.needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
+        envelope.options = try envelopeOptions(commandOptions, caller)
+        if authenticator.needsCredential(command, caller) {
+            envelope.credential = authenticator.verifiedCredential(of: caller)
+        }
         var committed = try await propose(envelope, caller)
         if case .refused(.registrationUnknown, let requester) = committed.outcome {
             committed = try await propose(
@@ -235,11 +237,6 @@ public final class MemoryOperations: Sendable {
         return committed
     }
 
-    private func credential(of caller: Caller) async throws(OperationError) -> Credential? {
-        if caller.permit == nil, try await !hasLevel(FeatureLevel.accessKeys, caller) { return nil }
-        return authenticator.verifiedCredential(of: caller)
-    }
-
     private func propose(_ envelope: CommandEnvelope, _ caller: Caller) async throws(OperationError) -> Committed {
         do throws(ServiceError) {
             let turn = try await caller.deferredAdmission?.takeTurn(from: service) ?? caller.turn
@@ -250,50 +247,15 @@ public final class MemoryOperations: Sendable {
         }
     }
 
-    /// Returns the command options that the cluster's feature level supports. While a member runs an older build, the
-    /// options are dropped, unless the command would then affect more than was requested.
-    private func supportedOptions(
+    /// Returns the options that a command carries, or nil if it needs none.
+    private func envelopeOptions(
         _ requested: CommandOptions, _ caller: Caller
-    ) async throws(OperationError) -> CommandOptions? {
+    ) throws(OperationError) -> CommandOptions? {
         try check(caller.asAgent.flatMap(Validation.namespace), of: "as_agent")
         var commandOptions = requested
         commandOptions.viewingNamespace = caller.asAgent
-        if commandOptions.areMandatory { return commandOptions }
-        let hasOwnedKey = caller.idempotency != nil && caller.effectiveAgentID != nil
-        if hasOwnedKey || commandOptions != CommandOptions() { await waitForFirstLevel(caller) }
-        if commandOptions != CommandOptions() {
-            return try await hasLevel(FeatureLevel.policyEnforcement, caller) ? commandOptions : nil
-        }
-        // Below this level a write loses its agent's name, or the scope of its idempotency key.
-        if caller.effectiveAgentID != nil { _ = try await hasLevel(FeatureLevel.policyEnforcement, caller) }
         // The presence of options, even empty ones, tells the state machine to scope the idempotency key to its agent.
-        return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.policyEnforcement
-            ? commandOptions : nil
-    }
-
-    /// Waits briefly for a new cluster to raise its feature level for the first time. The cluster accepts writes a few
-    /// heartbeats before that, and those writes would otherwise lose their options.
-    func waitForFirstLevel(_ caller: Caller) async {
-        guard !service.hasBaseline() else { return }
-        let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000) / 2)
-        while !service.hasBaseline(), ContinuousClock.now < deadline {
-            guard await Task.pause(for: .milliseconds(10)) else { return }
-        }
-    }
-
-    /// Returns whether the cluster has reached a feature level. A node that has just joined may not know the level yet,
-    /// so it catches up before returning false.
-    func hasLevel(_ level: UInt16, _ caller: Caller) async throws(OperationError) -> Bool {
-        if service.featureLevel() < level { try await barrier(.linearizable, caller) }
-        return service.featureLevel() >= level
-    }
-
-    /// Throws unless the cluster has reached the feature level that `feature` needs.
-    func requireLevel(_ level: UInt16, for feature: String, _ caller: Caller) async throws(OperationError) {
-        await waitForFirstLevel(caller)
-        guard try await !hasLevel(level, caller) else { return }
-        let reason = "\(feature) needs feature level \(level), which not all members of the cluster have yet"
-        throw OperationError(.service(.unavailable(reason: reason)))
+        return commandOptions != CommandOptions() || caller.idempotency != nil ? commandOptions : nil
     }
 
     /// Submits a command whose outcome is a row count.

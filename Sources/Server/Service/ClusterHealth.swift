@@ -11,7 +11,7 @@ public struct ClusterHealth: Hashable, Sendable {
         case degraded
         /// This node knows no leader that can commit and apply writes.
         case unavailable
-        /// The leader has not reported the silent members, because the cluster is starting, or it runs an older release.
+        /// The leader has not reported the silent members, because the cluster is starting.
         case unknown
     }
 
@@ -30,6 +30,8 @@ public struct ClusterHealth: Hashable, Sendable {
     public var margin: Margin?
     /// Set if the loss of one zone would leave no majority.
     public var zoneWarning: String?
+    /// Why this node serves nothing until an upgrade is complete. The state is then `unavailable`.
+    public var unfinishedUpgrade: String?
 
     /// A member that responds to the leader, but does not store or apply entries in time.
     public struct Stalled: Hashable, Sendable {
@@ -93,8 +95,9 @@ public struct ClusterHealth: Hashable, Sendable {
     public var summary: String { (faults + [conclusion]).joined(separator: "; ") }
 
     private var conclusion: String {
+        if let unfinishedUpgrade { return unfinishedUpgrade }
         if state == .unknown {
-            return "the leader has not reported which members are alive; it may be starting, or run an older release"
+            return "the leader has not reported which members are alive; it may be starting"
         }
         guard let margin else {
             return stalled.isEmpty
@@ -113,13 +116,14 @@ public enum Unreadiness: String, Sendable, CaseIterable {
     case stopping
     case noLeader = "no_leader"
     case catchingUp = "catching_up"
+    case upgrading
     case replaced
     case certificateExpired = "certificate_expired"
     /// The node is working, but a backlog keeps it more than a second behind. Load delays all nodes at once, so a
     /// prober may choose to accept this.
     case busy
 
-    /// The name in responses. Released clients know a busy node as one that is catching up.
+    /// The name in responses, which report a busy node as one that is catching up.
     public var reason: String { (self == .busy ? .catchingUp : self).rawValue }
 
     /// The cause and the remedy, for people.
@@ -128,6 +132,7 @@ public enum Unreadiness: String, Sendable, CaseIterable {
         case .stopping: "this node is stopping; use another node"
         case .noLeader:
             "this node knows no leader with a working majority; check that the nodes run, and their disks and network"
+        case .upgrading: "this node serves once its store is upgraded; `mneme cluster status` shows what it waits for"
         case .replaced: "the fleet no longer lists this cluster as a shard; use a node of the fleet"
         case .certificateExpired:
             "this node's TLS certificate has expired, so new connections to it fail; see `mneme certs renew`"

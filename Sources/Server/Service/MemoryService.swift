@@ -164,9 +164,11 @@ public protocol MemoryService: Sendable {
     func admit(
         _ size: WriteSize, until deadline: ContinuousClock.Instant, for client: (any WaitingClient)?
     ) async throws(ServiceError) -> WriteTurn?
-    /// Returns whether apply hangs. A read may then block, so optional ones are to be skipped.
+    /// Returns whether apply hangs. A read may then block.
     func isApplyHung() -> Bool
-    /// Returns the highest feature level that every member supports. Commands up to this level can be submitted.
+    /// Returns whether the store has `FeatureLevel.min` and its rows are migrated. Reads and writes wait for that.
+    func isReadable() -> Bool
+    /// Returns the feature level that this node has applied. Commands up to this level can be submitted.
     func featureLevel() -> UInt16
     /// Returns the random number that distinguishes this cluster from all others, including those restored from it. It
     /// is zero until this node has applied it.
@@ -225,15 +227,14 @@ extension MemoryService {
 
 /// Helpers. None is the default of a requirement, so that a service that omits one does not compile.
 extension MemoryService {
-    /// Returns whether commands of feature level 2 can be submitted. A new cluster stays below that level until every
-    /// member has been heard from once.
-    public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
+    /// Returns false while optional reads are to be skipped, because they would wait.
+    public func canReadPromptly() -> Bool { isReadable() && !isApplyHung() }
 
     /// Reads something that status or metrics can do without. They must respond even if the database does not.
     public func readIfPossible<Result: Sendable>(
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async -> Result? {
-        guard !isApplyHung() else { return nil }
+        guard canReadPromptly() else { return nil }
         // The requests that need the database report its failure.
         return try? await read(body)
     }

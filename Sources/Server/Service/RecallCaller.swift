@@ -1,7 +1,7 @@
 import MnemeStore
 
 /// The caller of a recall. Repeated recalls can promote a memory to the long tier, and the state machine uses the
-/// caller's permissions to decide whether this one may. Both fields are nil below feature level 8.
+/// caller's permissions to decide whether this one may.
 public struct RecallCaller: Hashable, Sendable {
     /// How far ahead a recall sets the expiry of a short-tier and a mid-tier memory. The values are those of v0.6.3.
     private static let shortStepSeconds: Int64 = 3_600

@@ -9,7 +9,7 @@ struct WebhookItem: Hashable, Sendable {
         case stream
         /// An event that was set aside after a failure (a dead letter) and is being redelivered.
         case redelivery
-        /// The outbox table, which clusters use below feature level 3.
+        /// The outbox table, which may still hold events from below feature level 3.
         case outbox
     }
     var delivery: Delivery

@@ -104,7 +104,7 @@ public final class WebhookDispatcher: Sendable {
     /// never older than the progress that the scheduler knows to be committed.
     /// - Returns: False if the read failed.
     private func poll(_ scheduler: inout WebhookScheduler) async -> Bool {
-        guard isLeader(), service.hasBaseline() else {
+        guard isLeader() else {
             scheduler.leadershipEnded()
             return true
         }
@@ -151,8 +151,7 @@ public final class WebhookDispatcher: Sendable {
         if !update.settled.isEmpty {
             commands.append(.settleDeliveries(SettleDeliveriesCommand(results: update.settled, at: at)))
         }
-        // Below `FeatureLevel.changeStream` events come only from the outbox table, so there are no cursors to commit.
-        if !update.subscribers.isEmpty, service.featureLevel() >= FeatureLevel.changeStream {
+        if !update.subscribers.isEmpty {
             commands.append(.recordProgress(RecordProgressCommand(subscribers: update.subscribers, at: at)))
         }
         do throws(ServiceError) {

@@ -40,13 +40,6 @@ public struct CommandOptions: CommandBody {
 
     var needsHistoryFixes: Bool { variant != nil || revertedVersion != nil }
 
-    /// Whether dropping these options would make the command affect more than was requested. If so, it cannot be
-    /// proposed below feature level 4.
-    public var areMandatory: Bool {
-        viewingNamespace != nil || isDryRun || step?.cursor != nil || !tags.isEmpty || namespace != nil
-            || titleCondition != nil || needsHistoryFixes
-    }
-
     func hasExplicitExpiry(of id: String) -> Bool { explicitExpiryIDs.contains { $0.hasSameBytes(as: id) } }
 
     package func write(to writer: inout ByteWriter) {

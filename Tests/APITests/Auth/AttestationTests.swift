@@ -82,11 +82,6 @@ struct AttestationTests {
                 expectSame(await other.node.expect(200, "GET /api/v2/audit?id=\(id)", by: "root")["count"], 1)
             }
         }
-        let early = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.policyEnforcement))
-        await early.store(503, in: "n", ",'signature':\(try signature())", by: nil)
-        await early.expect(200, "POST import", "{'memories':" + rows, by: nil)
-        try early.service.raise(to: FeatureLevel.accessKeys)
-        expectSame(await early.expect(200, "GET memories/\(id)", by: nil)["attested"], nil)
     }
 
     @Test func `an archived link keeps its signature, and a recreated link does not inherit it`() async throws {

@@ -87,9 +87,7 @@ struct KeyLifecycleTests {
         await cluster.with("Idempotency-Key", "k").store(in: "n", by: "old")
         await cluster.expect(200, "DELETE " + KeyedNode.path("old"), by: "root")
         await cluster.grant("new", "write:n")
-        let states: [(LocalService, String?)] = [
-            (earlier.service, "old"), (try LocalService(), nil), (try LocalService(featureLevel: 0), nil),
-        ]
+        let states: [(LocalService, String?)] = [(earlier.service, "old"), (try LocalService(), nil)]
         for (state, oldAgent) in states {
             func behind() throws -> KeyedNode { try KeyedNode(ahead: cluster.service, behind: state) }
             try await behind().with("X-Consistency", "stale").expect(200, "GET stats", by: oldAgent)

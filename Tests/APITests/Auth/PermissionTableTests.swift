@@ -244,7 +244,7 @@ struct PermissionTableTests {
         guard line.hasPrefix("DELETE"), last != "links" else {
             // Both stores import in the same entry, so `m0` has the version of `m1`.
             let history = last == "revert" ? await node.call("GET /api/v2/memories/m0/history", by: "root").json : .null
-            let version = history["versions"]?.arrayValue?.last?["version"]?.text ?? ""
+            let version = history["versions"]?.arrayValue?.last?["version"]?.text ?? "1"
             let body = (bodies[line] ?? bodies[last] ?? "{}").replacing("VERSION", with: version)
             return await node.call(aimed(line), aimed(body), by: agent)
         }

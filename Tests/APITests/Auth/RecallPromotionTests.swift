@@ -45,12 +45,4 @@ struct RecallPromotionTests {
         expectSame(try await recall(id, on: node.with("X-Agent-Id", "bob"), by: nil), #""mid" 5 10"#)
         expectSame(try await recall(id, on: node.with("X-Agent-Id", "ada"), by: nil), #""long" 6 20"#)
     }
-
-    @Test func `below feature level 8 every recall promotes, and the touch names no caller`() async throws {
-        let node = try await KeyedNode.withTeams(featureLevel: 7)
-        await node.grant("a", "read:red")
-        let id = await node.store(201, "lantern", in: "red", by: "red")
-        expectSame(try await recall(id, on: node, by: "a"), #""long" 6 10"#)
-        #expect(node.service.submitted.last?.credential == nil && node.service.submitted.last?.caller == nil)
-    }
 }

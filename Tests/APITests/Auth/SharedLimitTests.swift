@@ -22,8 +22,8 @@ struct SharedLimitTests {
         expectSame([7, 8].map { limit.available(held: $0, total: $0) }, [1, 0])
     }
 
-    @Test func `from feature level 8, an agent with 1,000 subscriptions does not block others`() async throws {
-        let node = try await KeyedNode.withTeams(featureLevel: 7)
+    @Test func `an agent with 1,000 subscriptions does not block others`() async throws {
+        let node = try await KeyedNode.withTeams()
         func subscribe(_ status: Int, _ team: String) async {
             await node.expect(status, "POST subscriptions", "{'namespace':'\(team)'}", by: team)
         }
@@ -35,18 +35,16 @@ struct SharedLimitTests {
         let body = "{'memories':[],'subscriptions':[\(rows.joined(separator: ","))]}"
         await node.expect(200, "POST import", body, by: "root")
         await subscribe(201, "red")
-        await subscribe(400, "blue")
-        try node.service.raise(to: FeatureLevel.mergeAndAuthFixes)
         await subscribe(400, "red")
         await subscribe(201, "blue")
         await subscribe(400, "red")
     }
 
-    @Test(arguments: [7, FeatureLevel.mergeAndAuthFixes], [false, true])
-    func `an agent's writes evict its own idempotency keys first`(level: UInt16, isLimitedByBytes: Bool) async throws {
+    @Test(arguments: [false, true])
+    func `an agent's writes evict its own idempotency keys first`(isLimitedByBytes: Bool) async throws {
         var options = StoreOptions()
         if isLimitedByBytes { options.apply.outcomeBytesMax = 400 } else { options.apply.outcomeRowsMax = 8 }
-        let node = try await KeyedNode.withTeams(featureLevel: level, options: options)
+        let node = try await KeyedNode.withTeams(options: options)
         func store(_ key: String, by team: String) async -> String? {
             let body = "{'title':'t','content':'c','namespace':'\(team)'}"
             return await node.with("Idempotency-Key", key).call("POST memories", body, by: team).headers["etag"]
@@ -54,7 +52,7 @@ struct SharedLimitTests {
         let first = try #require(await store("first", by: "blue"))
         for number in 0..<20 { _ = await store("k\(number)", by: "red") }
         _ = await store("second", by: "blue")
-        expectSame(await store("first", by: "blue") == first, level == FeatureLevel.mergeAndAuthFixes)
+        expectSame(await store("first", by: "blue"), first)
     }
 
     @Test func `an agent's listeners leave slots for others and free their slots when they end`() async throws {

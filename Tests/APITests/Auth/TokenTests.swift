@@ -166,11 +166,10 @@ import Testing
         #expect(limiter.meterCount < KeyRateLimiter.metersMax && verified.count <= 2 * VerifiedTokens.generationMax)
     }
 
-    @Test func `an issuer needs feature level 12 and a usable key, and only an issuer has a pattern`() async throws {
-        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.externalVectors))
+    @Test func `an issuer needs a usable key, and only an issuer has a pattern`() async throws {
+        let node = try KeyedNode(ahead: LocalService())
         await node.expect(201, "POST \(KeyedNode.keys)", KeyedNode.body("root", "admin:**"), by: nil)
         let body = issuer.key(for: "*", "read:**")
-        await node.expect(503, "POST \(KeyedNode.keys)", body, by: "root")
         let zero = body.replacing(hexadecimal(issuer.publicKey), with: String(repeating: "0", count: 64))
         for refused in [zero, KeyedNode.body("ai:*", "read:**"), issuer.key(for: "a*b*", "read:**")] {
             await node.expect(400, "POST \(KeyedNode.keys)", refused, by: "root")

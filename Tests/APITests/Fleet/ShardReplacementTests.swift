@@ -329,6 +329,27 @@ import Testing
         expectSame(fleet["s2"].service.fleet()?.map.owner(of: "eu"), "s3")
     }
 
+    @Test func `a source keeps its released rows when a replaced target joins a later move`() async throws {
+        await add("s3")
+        try await fleet.move("eu", to: "s2")
+        var mover = TestMover(fleet)
+        let released = try await mover.begin("eu", to: "s3")
+        try await mover.run(until: .released, on: "s2")
+        let root = try APIFixture(identity: 11) { $0.fleetTransport = fleet.network }
+        let target = try APIFixture(identity: 13) { $0.fleetTransport = fleet.network }
+        for (name, cluster) in [("s1", root), ("s3", target)] {
+            fleet.stop(name)
+            fleet.network.listen(cluster.api, at: "http://new-\(name)")
+        }
+        await replace("s1", 202, through: fleet["s2"], "empty")
+        await replace("s3", 200, through: root, "empty")
+        await move("eu", to: "s1", among: root, target)
+        expectSame(root.service.fleet()?.map.version, released + 1)
+        await drive(fleet["s2"])
+        expectSame(try rows(on: fleet["s2"]), 1)
+        expectSame(fleet["s2"].service.fleet()?.recovery.keepsStrayRows, true)
+    }
+
     @Test(arguments: ["s1", "s2"])
     func `an outdated cluster replaces no shard`(name: String) async throws {
         let restored = try await copy(name)

@@ -23,19 +23,6 @@ import Testing
         expectSame(try await node.get("memories/\(withDefaultTTL)")["tier"], "long")
     }
 
-    @Test func `the first write to a new cluster waits for the feature level to be known`() async throws {
-        let new = try PolicyNode(isLocal: true, featureLevel: 0)
-        let service = new.fixture.service
-        service.interpose {
-            Task {
-                try await Task.sleep(for: .milliseconds(20))
-                try service.raise(to: FeatureLevel.policyEnforcement)
-            }
-        }
-        try await new.store("t", "'ttl_secs':60")
-        expectSame(service.submitted.last?.options?.explicitExpiryIDs.count, 1)
-    }
-
     @Test func `storing a title again keeps its explicit expiry`() async throws {
         for fields in ["'ttl_secs':60", "'ttl_secs':9999999", "'ttl_secs':60,'tier':'long'"] {
             let id = try await node.store("t\(fields.count)", fields)

@@ -9,10 +9,8 @@ import Testing
 @Suite struct PolicyBypassTests {
     private var node: KeyedNode
 
-    init() async throws { try await self.init(level: FeatureLevel.max) }
-
-    private init(level: UInt16) async throws {
-        node = try await KeyedNode.withTeams(featureLevel: level)
+    init() async throws {
+        node = try await KeyedNode.withTeams()
         for agent in ["ann", "bob"] { await node.grant(agent, "write:**") }
     }
 
@@ -168,16 +166,6 @@ import Testing
         await node.expect(200, "DELETE memories/\(old)", by: "bob")
         expectSame(await seesSecret("root"), false)
         expectSame(await get("pending").column("status", of: "pending"), ["approved", "rejected"])
-    }
-
-    @Test func `below level 13, links are free and neither correct nor forget can wait`() async throws {
-        let test = try await Self(level: FeatureLevel.fleet)
-        let old = await test.node.store(201, "a", in: "red", by: "ann")
-        let new = await test.node.store(in: "red", by: "ann")
-        await test.setPolicy("'write':'approve'")
-        await test.node.expect(403, "POST /api/v2/memories/\(old)/correct", "{'content':'x'}", by: "ann")
-        await test.node.expect(201, "POST links", link(new, old), by: "bob")
-        expectSame(await test.tool("forget", "'id':'\(new)'").contains("Forgotten"), true)
     }
 
     @Test func `a removal refuses a pattern, but takes a name with an asterisk`() async {

@@ -131,12 +131,4 @@ import Testing
             await node.expect(status, "POST pending/\(request ?? "")/approve", by: "boss")
         }
     }
-
-    @Test func `below feature level 9 an update that needs approval is denied`() async throws {
-        let old = try PolicyNode(isLocal: true, featureLevel: FeatureLevel.mergeAndAuthFixes)
-        let id = try await old.store("rule", by: "ada")
-        try await old.setPolicy("notes", "'write':'approve'")
-        try await old.expect(403, "PUT memories/\(id)", "{'content':'new'}", by: "ada")
-        try await old.expect(503, "POST namespaces", "{'namespace':'team/**','governance':{'write':'approve'}}")
-    }
 }

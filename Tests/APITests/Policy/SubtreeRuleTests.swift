@@ -70,10 +70,4 @@ struct SubtreeRuleTests {
     func `an unusable rule is refused`(fields: String) async throws {
         await (try KeyedNode()).expect(400, Self.put, "{\(fields)}", by: nil)
     }
-
-    @Test func `a rule needs feature level 12`() async throws {
-        let node = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.externalVectors))
-        await node.expect(503, Self.put, "{'pattern':'a','governance':{'write':'any'}}", by: nil)
-        expectSame(await node.expect(200, "GET /api/v2/subtrees", by: nil)["count"], 0)
-    }
 }

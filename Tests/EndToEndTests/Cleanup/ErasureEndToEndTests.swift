@@ -24,9 +24,6 @@ import Testing
             var nodes: [MnemeProcess] = []
             for node in 1...3 { nodes.append(try await fixture.startNode(node, "--node-id \(node) \(peers)")) }
             let endpoints = "--endpoints \(fixture.http(1)),\(fixture.http(2))"
-            try await waitUntil("the cluster can erase") {
-                try await fixture.client(1).members().document["feature_level"].flatMap { Int($0.text) } ?? 0 >= 9
-            }
             let stored = try await fixture.client(1).store(StoreRequest(title: Self.secret, content: Self.secret))
             guard case .stored(let receipt) = stored else { throw CancellationError() }
             _ = try await fixture.client(2).update(id: receipt.id, UpdateRequest(content: "Now \(Self.secret)."))

@@ -35,7 +35,6 @@ import Testing
         let node = try await SingleNode.start(
             data: directory.path + "/data", output: directory.path + "/node.log", ["--no-embeddings"])
         do {
-            try await waitForImportCounts(node)
             try await body(CLIFixture(node: node, directory: directory))
         } catch {
             await node.stop()
@@ -43,21 +42,6 @@ import Testing
         }
         await node.stop()
         try directory.remove()
-    }
-
-    /// Waits until imports report counts. That needs the feature level, which a single node raises shortly after it
-    /// starts serving.
-    private static func waitForImportCounts(_ node: SingleNode) async throws {
-        let deadline = ContinuousClock.now + .seconds(20)
-        while ContinuousClock.now < deadline {
-            let reply = try await node.client.send(
-                ClientRequest(
-                    method: "POST", target: "/cluster/v1/import", body: Array("{}".utf8),
-                    idempotencyKey: UUID().uuidString))
-            if try JSONValue.parse(reply.response.bodyBytes)["created"] != nil { return }
-            try await Task.sleep(for: .milliseconds(50))
-        }
-        Issue.record("the node did not raise its feature level")
     }
 
     @Test func `a git remote that is a local path yields a valid namespace`() async throws {

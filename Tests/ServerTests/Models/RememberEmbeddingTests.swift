@@ -27,11 +27,9 @@ private final class RecordingEmbedder: TextEmbedding {
     private let embedder = RecordingEmbedder()
     private let caller = Caller(permissions: .all)
 
-    private func withOperations(
-        level: UInt16 = FeatureLevel.max, _ body: (MemoryOperations, LocalService) async throws -> Void
-    ) async throws {
+    private func withOperations(_ body: (MemoryOperations, LocalService) async throws -> Void) async throws {
         let embedding = EmbeddingService(embedder)
-        let service = try LocalService(featureLevel: level, vectorModel: embedder.model)
+        let service = try LocalService(vectorModel: embedder.model)
         try await body(MemoryOperations(service: service, embedding: embedding), service)
         try await embedding.stop()
     }
@@ -77,14 +75,13 @@ private final class RecordingEmbedder: TextEmbedding {
         }
     }
 
-    @Test(arguments: [FeatureLevel.mergeFixes, FeatureLevel.max])
-    func `the search for related memories and the stored memory share a vector`(level: UInt16) async throws {
-        try await withOperations(level: level) { operations, service in
+    @Test func `the search for related memories and the stored memory share a vector`() async throws {
+        try await withOperations { operations, service in
             let texts = ["We deploy on Tuesdays", "We deploy on Fridays"]
             let first = try await remember(texts[0], operations)
             #expect(try await remember(texts[1], operations)?.related.map(\.id) == [first?.id ?? ""])
             #expect(embedder.texts.withLock { $0 } == texts)
-            #expect(service.submitted.count { $0.vectors != nil } == (level == FeatureLevel.max ? 2 : 0))
+            #expect(service.submitted.count { $0.vectors != nil } == 2)
         }
     }
 

@@ -21,7 +21,8 @@ private struct ConstantEmbedder: TextEmbedding {
             source: "api", at: "2026-01-01T00:00:00+00:00", expiresAt: nil, metadata: "{}")
         var envelope = CommandEnvelope(timeNanoseconds: 1, command: .store(store))
         let stored: [Float] = [0.96, 0.28] + repeatElement(0, count: 14)
-        envelope.vectors = TextVectors(model: model.tag, entries: [EmbeddingService.entry("x sea", stored)])
+        let entry = TextVectors.Entry(text: TextDigest("x sea"), vector: VectorBytes.bytes(stored))
+        envelope.vectors = TextVectors(model: model.tag, entries: [entry])
         _ = try await service.submit(envelope, timeoutMilliseconds: 10_000)
         let operations = MemoryOperations(service: service, embedding: embedding)
         func check(_ title: String) async throws -> DuplicateCheck {

@@ -27,7 +27,7 @@ struct UpgradeScenario: Sendable {
         while let some = left.min() {
             let leader = try await context.nodeIndex(isLeader: true)
             let next = left.contains(leader) ? leader : some
-            ended(try await restart(next, on: after, "restarts on the new build", isLast: left.count == 1))
+            ended(try await restart(next, on: after, "restarts on the new build"))
             left.remove(next)
         }
         ended(
@@ -40,17 +40,14 @@ struct UpgradeScenario: Sendable {
     }
 
     private func restart(
-        _ index: Int, on executable: String, _ action: String, isLast: Bool = false
+        _ index: Int, on executable: String, _ action: String
     ) async throws(ToolError) -> ChangeDrillReport.Step {
         let id = context.id(index)
         return try await context.step("node \(id) \(action)") { () throws(ToolError) in
             // Stop routing new requests to this node. Requests already in flight fail over to another node.
             context.nodes.remove(index)
             try await context.cluster.stop(index, within: Self.exitLimit)
-            let monitor = isLast ? IdentityMonitor(context: context, returning: index) : nil
-            try await monitor?.prepare()
             try context.cluster.start(index, executable: executable)
-            try await monitor?.run()
             let cluster = context.cluster
             _ = try await ClusterPoller(endpoints: cluster.endpoints).wait(
                 for: "node \(id) caught up", within: Self.catchUpLimit, abort: { cluster.unexpectedExits().first },

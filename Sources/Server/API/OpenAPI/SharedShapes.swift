@@ -104,12 +104,12 @@ extension Shape {
     ]
 
     static let filterText = Shape.text.described(#"A condition on `metadata` as JSON, such as {"user":"ann"}."#)
-    static let filteredFlag = Shape.flag.described("Confirms `filter`, which an older node ignores.")
+    static let filteredFlag = Shape.flag.described("Confirms that `filter` was applied.")
     static let subtreeFlag = Shape.flag.described("Include the descendants of `namespace`.")
     static let successorsFlag = flag.described("Add `superseded_by`.")
     static let memoryPage = object([
         "memories": .list(.memory), "count": .count, "filtered?": filteredFlag,
-        "subtree?": .flag.described("Confirms the parameter, which an older node ignores."),
+        "subtree?": .flag.described("Confirms that the parameter was applied."),
         "hint?": .text.described("If nothing was found, how many memories are below `namespace`."),
         "superseded_by?": .anyObject.described("The id of the current memory, by the id of each superseded one."),
     ]).adding(warning)

@@ -146,7 +146,7 @@ private enum Shapes {
         "memories": .list(.scoredMemory), "count": .count,
         "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count, "filtered?": Shape.filteredFlag,
-        "later_facts?": .flag.described("True if they were asked for. An older node ignores that option."),
+        "later_facts?": .flag.described("True if they were asked for."),
         "shards_skipped?": .count.described("The shards in which a fleet's shared index knows of no good match."),
         "hint?": .text.described("Why hits may be missing: the token budget, the namespace, a shard, or no model."),
     ]).adding(.warning).named("Recalled")

@@ -25,7 +25,7 @@ enum SyncRoutes {
         guard push.storeID != nil else { return result.response(200, report) }
         return result.response(
             200,
-            report.adding("store_id", storeID(call)).adding("orders_standards", .bool(call.operations.ordersStandards)))
+            report.adding("store_id", storeID(call)).adding("orders_standards", true))
     }
 
     /// Returns this store's id. It is sent only to other Mneme stores, so that responses to v0.6.3 keep their exact

@@ -39,7 +39,7 @@ enum AgentTools {
         let target = try call.requiredName("target_agent_id")
         let title = try call.requiredName("title")
         let payload = try call.requiredText("payload")
-        let tier = try call.tier ?? .mid
+        let tier = call.tier ?? .mid
         let priority = call.integer("priority") ?? 5
         if Int32(exactly: priority) == nil, let problem = Validation.priority(priority) { throw CallFailure(problem) }
         let sent = try await call.operations.notify(

@@ -132,7 +132,7 @@ enum ProjectTools {
     ) { call in
         let project = try namespace(of: call)
         let limit = try count(of: call, or: 20)
-        let offset = try call.integer("offset") ?? 0
+        let offset = call.integer("offset") ?? 0
         let isStart = call.flag(hookArgument.name)
         let found =
             try await isStart

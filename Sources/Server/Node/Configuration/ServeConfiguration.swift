@@ -39,6 +39,8 @@ public struct ServeConfiguration: Sendable {
     public var security: ListenerSecurity?
     var browserRule: BrowserPolicy
     var transportOptions = TCPOptions()
+    /// The feature levels that this node announces. Tests lower them to keep a store at an earlier level.
+    var featureLevels = FeatureLevel.min...FeatureLevel.max
     /// If set, the node listens on a Unix socket. It also listens on `host` and `port` unless `isOnlyListener` is true.
     public var personal: PersonalListener?
     public var leaseReads = false
@@ -230,7 +232,8 @@ public struct ServeConfiguration: Sendable {
             heartbeatTicks: Int(max(1, heartbeatMilliseconds / tickMilliseconds)),
             electionTimeoutTicks: Int(max(4, electionTimeoutMilliseconds / tickMilliseconds)),
             leaderLeaseReads: leaseReads, tickNanoseconds: tickMilliseconds * 1_000_000,
-            featureLevelMin: FeatureLevel.min, featureLevelMax: FeatureLevel.max, bootstrapsUnanimously: true)
+            featureLevelMin: featureLevels.lowerBound, featureLevelMax: featureLevels.upperBound,
+            bootstrapsUnanimously: true)
         options.probesVoters = true
         // A stall is known before the write that met it times out, unless a long election timeout asks for patience.
         options.stallTicks = max(Int(8_000 / tickMilliseconds), 4 * options.electionTimeoutTicks)

@@ -17,6 +17,7 @@ extension ReplicatedMemoryService {
     func unreadiness() async -> Unreadiness? {
         if context.stopSignal.isStopping { return .stopping }
         if let reason = membership.unreadiness { return reason }
+        guard store.isReadable() else { return unfinishedUpgrade == nil ? .catchingUp : .upgrading }
         do throws(ServiceError) {
             _ = try await readBarrier(
                 .stale(ageMillisecondsMax: Self.readyAgeMillisecondsMax),
@@ -34,7 +35,16 @@ extension ReplicatedMemoryService {
         MembershipState(node.status, tickMilliseconds: context.tickMilliseconds)
     }
 
-    var health: ClusterHealth { membership.health }
+    var health: ClusterHealth { health(of: membership) }
+
+    private func health(of membership: MembershipState) -> ClusterHealth {
+        var health = membership.health
+        guard health.state != .unavailable, let unfinishedUpgrade else { return health }
+        health.state = .unavailable
+        health.margin = nil
+        health.unfinishedUpgrade = unfinishedUpgrade
+        return health
+    }
 
     func status() async -> NodeStatus {
         // Read the applied index first, so that the commit index read afterwards is never lower.
@@ -54,7 +64,7 @@ extension ReplicatedMemoryService {
             uptimeMilliseconds: (context.clock.monotonicNanoseconds() - context.startedNanoseconds) / 1_000_000,
             membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
         status.clusterIdentity = view.identity
-        status.health = membership.health
+        status.health = health(of: membership)
         status.health.failedDials = await failedDials(explaining: status.health, of: core)
         status.webhookAttempts = context.webhooks.current
         status.storage = await context.storage.report(node.gauges, shortage: reserve.shortage)

@@ -60,20 +60,15 @@ final class ReplicatedMemoryService: MemoryService {
         try requireMembership()
         if turn != nil, let stallError { throw stallError }
         let end = ContinuousClock.now + .milliseconds(timeoutMilliseconds)
-        let level =
-            envelope.options == nil && envelope.leases.isEmpty ? envelope.command.featureLevel : envelope.featureLevel
-        try await waitForLevel(level, until: deadline(timeoutMilliseconds))
+        try await waitUntilAllowed(envelope, until: end)
         var envelope = envelope
-        // The caller's name is unused below this feature level, and omitting it lets older members decode the entry.
-        if store.featureLevel() < FeatureLevel.changeStream { envelope.caller = nil }
         if case .forget = envelope.command, let step = envelope.options?.step {
             envelope.options?.step?.bytesMax = reserve.forgetStepBytes(atMost: step.bytesMax)
         }
         // Check that the command decodes before proposing it: an undecodable entry would stop every node.
         let command = CommandCodec.encode(envelope)
         do throws(CodecError) { _ = try CommandCodec.decode(command) } catch { throw .invalid(reason: "\(error)") }
-        // Members of earlier feature levels cannot read a command above the ordinary limit.
-        let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
+        let bytesMax = context.commandBytesMax
         guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
         let cost = try reserve.admit(envelope, commandBytes: command.count)
         defer { reserve.release(cost) }
@@ -135,6 +130,7 @@ final class ReplicatedMemoryService: MemoryService {
     }
 
     func isApplyHung() -> Bool { node.status.isApplyHung }
+    func isReadable() -> Bool { store.isReadable() }
 
     func featureLevel() -> UInt16 { store.featureLevel() }
 
@@ -158,24 +154,6 @@ final class ReplicatedMemoryService: MemoryService {
     func sites() -> Sites { store.sites() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
-    /// Waits for the cluster to reach a feature level. That takes a few heartbeats after a bootstrap or an upgrade.
-    private func waitForLevel(_ level: UInt16, until deadline: UInt64) async throws(ServiceError) {
-        let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
-        while store.featureLevel() < level {
-            guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
-                if node.status.leader == nil { throw .unavailable(reason: noLeaderReason()) }
-                throw .unavailable(
-                    reason:
-                        """
-                        not all members of the cluster run a build of feature level \(level) yet, or one has not \
-                        responded since its upgrade; nothing was written
-                        """
-                )
-            }
-            await pause()
-        }
-    }
-
     func enqueueTouch(ids: [String], by recaller: RecallCaller, mayWait: Bool) {
         touches.add(ids, by: recaller, mayWait: mayWait)
     }
@@ -184,6 +162,7 @@ final class ReplicatedMemoryService: MemoryService {
         _ consistency: Consistency, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
         try requireMembership()
+        try await waitUntilReadable(until: .now + .milliseconds(timeoutMilliseconds))
         switch consistency {
         case .stale(let ageMilliseconds):
             return try await stale(ageMillisecondsMax: ageMilliseconds, timeoutMilliseconds)
@@ -270,6 +249,7 @@ final class ReplicatedMemoryService: MemoryService {
         _ readContext: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
+        try await waitUntilReadable(until: readContext.deadline)
         let reach = readContext.reach == nil || shouldForceCommit() ? nil : readContext.reach
         if let reach, pinned == nil, MultiThreadedEventLoopGroup.currentEventLoop != nil {
             do {
@@ -299,17 +279,20 @@ final class ReplicatedMemoryService: MemoryService {
     func readIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result? {
+        guard store.isReadable() else { return nil }
         do throws(StoreError) { return try store.readIfIdle(body) } catch { throw failure(ofRead: error) }
     }
 
     func similarTitles(_ query: SimilarTitlesQuery, _ readContext: ReadContext) async throws(ServiceError) -> [String] {
+        try await waitUntilReadable(until: readContext.deadline)
         if let ids = store.similarTitles(query) { return ids }
         return try await schedule(readContext) { [store] in try store.loadSimilarTitles(query, until: $0) }
     }
 
     func mayHaveTitle(_ start: TitleStart) -> Bool {
+        guard store.isReadable() else { return true }
         // The search that follows reports the failure.
-        (try? store.mayHaveTitle(start)) ?? true
+        return (try? store.mayHaveTitle(start)) ?? true
     }
 
     private func schedule<Result: Sendable>(

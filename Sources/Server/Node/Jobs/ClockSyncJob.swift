@@ -115,7 +115,6 @@ final class ClockSyncJob: ClockSynchronization {
 
     /// - Returns: the error if the cluster is unavailable. The next write then tries again.
     private func compare() async -> ServiceError? {
-        guard service.featureLevel() >= FeatureLevel.changeStream else { return nil }
         let task = running.withLock { current in
             let task = current ?? startComparison()
             current = task

@@ -43,7 +43,6 @@ struct Housekeeping: Sendable {
             guard await Task.pause(for: pause) else { return }
             let isStarting = pause < shortPause
             pause = min(pause * 2, shortPause)
-            guard service.hasBaseline() else { continue }
             guard isTimeAgreed else {
                 if isLeader(), !hasWarned, !isStarting {
                     logger.warning(
@@ -100,8 +99,7 @@ struct Housekeeping: Sendable {
     }
 
     private var isTimeAgreed: Bool {
-        guard service.featureLevel() >= FeatureLevel.changeStream else { return true }
-        return clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
+        clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
     }
 
     /// - Parameter isFirst: The clock may have been wrong since start-up. The first pass therefore removes permanently only
@@ -129,8 +127,9 @@ struct Housekeeping: Sendable {
         while try await service.read({ reader throws(StoreError) in try reader.hasExpired(at: at) }) {
             let command = CollectCommand(at: at, archives: options.archivesOnCollect, countMax: Self.batch)
             var envelope = CommandEnvelope(timeNanoseconds: now, command: .collect(command))
-            if service.featureLevel() >= FeatureLevel.policyEnforcement { envelope.options = CommandOptions() }
-            envelope.options?.step = options.step
+            var commandOptions = CommandOptions()
+            commandOptions.step = options.step
+            envelope.options = commandOptions
             let committed = try await service.submit(envelope, timeoutMilliseconds: 10_000)
             if case .unfinished(let count, _) = committed.outcome {
                 total += count

@@ -78,7 +78,6 @@ final class ScrubJob: Sendable {
     /// Returns the latest erasure and this node's report, or nil if they cannot be read at the moment.
     /// `isRequested` says whether a caller waits for an erasure that this node has not finished.
     private func replicatedState() -> (erasure: UInt64, report: ScrubReport, isRequested: Bool, expectsMore: Bool)? {
-        guard service.featureLevel() >= FeatureLevel.history else { return nil }
         do {
             // Erasures and scrub reports are committed to SQLite at once, so this read sees them without forcing a
             // commit.
@@ -150,7 +149,7 @@ final class ScrubJob: Sendable {
     /// Returns the database's free space to the file system, if the store asks for that.
     /// - Returns: false if the attempt failed.
     private func shrinkStore() -> Bool {
-        guard service.featureLevel() >= FeatureLevel.history, store.wantsRewrite else { return true }
+        guard store.wantsRewrite else { return true }
         do throws(StoreError) {
             return try store.rewriteDatabase { [self] in isCancelled.load(ordering: .relaxed) }
         } catch {

@@ -38,7 +38,7 @@ struct SiteJob: Sendable {
         let members = status.configuration
         let id = NodeID(configuration.nodeID)
         let boundPort = port.value.load(ordering: .relaxed)
-        guard service.featureLevel() >= FeatureLevel.fleet, boundPort > 0, members.isMember(id) else { return }
+        guard boundPort > 0, members.isMember(id) else { return }
         let site = configuration.ownSite(boundPort: boundPort, isVoter: members.voters.contains(id))
         let departed = status.role == .leader ? sites.nodes.map(\.node).filter { !members.isMember(NodeID($0)) } : []
         guard site != sites[site.node] || !departed.isEmpty else { return }

@@ -47,7 +47,7 @@ enum HealthMetrics {
             let names = "\(pair.lower.rawValue) and \(pair.higher.rawValue)"
             text.sample("mneme_cluster_voters_disconnected", labels: node + [("pair", names)], 1)
         }
-        gauge("feature_level", "The cluster's feature level, which every member supports.", Double(featureLevel))
+        gauge("feature_level", "The cluster's feature level.", Double(featureLevel))
         followers("lag_entries", "On the leader: log entries by which the follower is behind.") {
             $0.lagEntries.map { Double($0) }
         }

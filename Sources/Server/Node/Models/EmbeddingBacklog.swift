@@ -67,7 +67,7 @@ struct EmbeddingBacklog: Sendable {
             pause = Self.pause
             if let note = store.takeVectorWarning() { logger.warning("vectors: \(note)") }
             do {
-                while isLeader(), service.hasBaseline(), !Task.isCancelled,
+                while isLeader(), !Task.isCancelled,
                     try await pace.throttled({ try await round(&progress, threads) })
                 {}
                 if !isLeader() { progress = Progress() }
@@ -86,7 +86,6 @@ struct EmbeddingBacklog: Sendable {
     /// - Returns: whether there may be more to do.
     private func round(_ progress: inout Progress, _ threads: NIOThreadPool) async throws -> Bool {
         let status = store.modelState()
-        let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
         var isBusy = false
         var completeTags = [String]()
         var drainedCount = 0
@@ -114,12 +113,12 @@ struct EmbeddingBacklog: Sendable {
                 completeTags.append(tag)
             }
             if progress.longRows[tag] != nil { drainedCount += 1 }
-            if hasPassages, try await scanLongRows(tag, &progress) { isBusy = true }
+            if try await scanLongRows(tag, &progress) { isBusy = true }
         }
         progress.isSettled = drainedCount == ready.count && status.next == nil
         if let next = status.next, completeTags.contains(next) { try await finish(next, status, &progress) }
         // If the cluster has not chosen a model, drop other models' vectors only once the leader's own are complete.
-        guard hasPassages, status.current != nil || !completeTags.isEmpty else { return isBusy }
+        guard status.current != nil || !completeTags.isEmpty else { return isBusy }
         return try await dropUnused(&progress) || isBusy
     }
 
@@ -161,15 +160,13 @@ struct EmbeddingBacklog: Sendable {
         // A row is queued by its commit, and again if its text changes, so this read needs no commit.
         var context = ReadContext()
         context.skipsOpenTransaction = true
-        var found = try await service.read(context, in: nil) { (reader) throws(StoreError) in
+        let found = try await service.read(context, in: nil) { (reader) throws(StoreError) in
             var found = [EmbeddedRow]()
             for row in rows {
                 if let embedded = try reader.embeddedRow(row) { found.append(embedded) }
             }
             return found
         }
-        let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
-        for index in found.indices where !hasPassages { found[index].texts = Array(found[index].texts.prefix(1)) }
         let tag = embedding.model.tag
         let pace = Self.pace(of: embedding)
         let portions = Self.batches(of: found, size: pace.batchSize)
@@ -182,7 +179,7 @@ struct EmbeddingBacklog: Sendable {
                 }
                 return await group.reduce(into: [], +=)
             }
-            for command in Self.commands(storing: computed, of: tag, hasPassages: hasPassages) {
+            for command in Self.commands(storing: computed, of: tag) {
                 try await submit(command)
             }
             for one in computed {
@@ -195,13 +192,7 @@ struct EmbeddingBacklog: Sendable {
         return left.isEmpty
     }
 
-    private static func commands(storing computed: [Computed], of tag: String, hasPassages: Bool) -> [Command] {
-        guard hasPassages else {
-            let items = computed.map {
-                SetVectorsCommand.Item(id: $0.id, entry: EmbeddingService.entry($0.text, $0.vectors[0]))
-            }
-            return [.setVectors(SetVectorsCommand(model: tag, items: items))]
-        }
+    private static func commands(storing computed: [Computed], of tag: String) -> [Command] {
         var memories = SetPassagesCommand(model: tag, items: [])
         var records = SetRecordPassagesCommand(model: tag, items: [])
         for one in computed {

@@ -70,7 +70,6 @@ struct ModelSyncJob: Sendable {
         while await listener.wait(atLeast: Self.pause, atMost: limit) {
             let awaitsEndpoint = models.external.contains { !$0.health.hasAnswered }
             limit = service.node.isSoleMember && areModelsReady && !awaitsEndpoint ? nil : Self.checkInterval
-            guard service.featureLevel() >= FeatureLevel.embeddingModels else { continue }
             let account = models.report(in: store)
             guard account != store.modelState().nodes[nodeID] ?? ModelState.Node() else { continue }
             limit = .zero

@@ -41,14 +41,6 @@ extension MemoryOperations {
         let found = try await query("signers", caller) { (reader, _) throws(StoreError) in try reader.signers() }
         return found.with(found.value.filter { caller.canSee(agent: MemorySignature.agent(ofSigner: $0.name)) })
     }
-
-    /// Throws unless all members support signatures. An older build would store a signature without verifying it.
-    func requireSignatures(_ caller: Caller) async throws(OperationError) {
-        guard try await !hasLevel(FeatureLevel.accessKeys, caller) else { return }
-        let reason =
-            "signatures need feature level \(FeatureLevel.accessKeys), which not all members have yet; nothing was written"
-        throw OperationError(.service(.unavailable(reason: reason)))
-    }
 }
 
 extension Caller {

@@ -211,14 +211,12 @@ extension Authenticator {
         try reauthenticate(caller)
     }
 
-    /// Returns whether the command must carry a `Credential`. In a cluster without keys, client commands omit it, so
-    /// that they are encoded exactly as in releases without key support.
+    /// Returns whether the command must carry a `Credential`. In a cluster without keys, client commands omit it.
     func needsCredential(_ command: Command, _ caller: Caller) -> Bool {
         !caller.isKeyless || command.isProposedByNodes || service.keyRing().mode != .open
     }
 
     func recallCaller(_ caller: Caller) -> RecallCaller {
-        guard service.featureLevel() >= FeatureLevel.mergeAndAuthFixes else { return RecallCaller() }
         let isOpen = caller.isKeyless && service.keyRing().mode == .open
         return RecallCaller(agentID: caller.effectiveAgentID, credential: isOpen ? nil : verifiedCredential(of: caller))
     }

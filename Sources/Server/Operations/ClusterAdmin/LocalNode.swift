@@ -3,6 +3,8 @@ extension ClusterAdmin {
     /// Probes one row and the full-text index. The cost does not depend on the size of the store, so the probe runs on
     /// the calling thread if possible, instead of queueing behind other reads.
     public func isHealthy(_ caller: Caller) async -> Bool {
+        // A store that waits for its feature level needs a leader, and this probe does not.
+        guard service.isReadable() else { return !service.isApplyHung() }
         // A restored shard refuses all reads, but must stay reachable until it has been taken in.
         if let fleet = service.fleet(), !operations.fleetView.isListed(in: fleet) { return true }
         // The node performs this read on its own behalf, so the caller needs no key.

@@ -45,11 +45,6 @@ extension ClusterAdmin {
     ) async throws(OperationError) -> Stamped<ModelChange> {
         try caller.authorize(.admin)
         try operations.fleetView.requireRoot(caller)
-        guard try await operations.hasLevel(FeatureLevel.embeddingModels, caller) else {
-            let reason =
-                "choosing a model needs feature level \(FeatureLevel.embeddingModels), which not all members have yet"
-            throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
-        }
         try await operations.barrier(.linearizable, caller)
         let tag = try Self.tag(named: name, await service.status())
         let deadline =
@@ -104,7 +99,6 @@ extension ClusterAdmin {
     public func clearModel(_ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try caller.authorize(.admin)
         try operations.fleetView.requireRoot(caller)
-        try await operations.requireLevel(FeatureLevel.externalVectors, for: "clearing the model", caller)
         let found = try await operations.submitCounting(
             .model(.choice(.clear)), caller, needs: .admin, at: operations.now())
         return found.with(found.value > 0)

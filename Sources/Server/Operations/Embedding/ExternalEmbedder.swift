@@ -36,17 +36,6 @@ public final class ExternalEmbedder: Sendable {
         var isolatesThrottling = false
     }
 
-    /// The outages that one kind of request has started since such a request last succeeded.
-    private struct Outages {
-        var count = 0
-        /// The last cause. It expires, because a node may have no further request of this kind.
-        var cause: (text: String, expiry: ContinuousClock.Instant)?
-
-        /// Whether these requests failed again after a check had succeeded.
-        var areRepeated: Bool { count > 1 }
-        var problem: String? { cause.flatMap { areRepeated && .now < $0.expiry ? $0.text : nil } }
-    }
-
     private struct State {
         var health = Health()
         var failure: EndpointFailure?
@@ -58,8 +47,8 @@ public final class ExternalEmbedder: Sendable {
         var backoff = ExternalEmbedder.backoff
         var batches: BatchSizing
         var outageStart = ContinuousClock.now
-        var queryOutages = Outages()
-        var documentOutages = Outages()
+        var queryOutages = EndpointOutages()
+        var documentOutages = EndpointOutages()
     }
 
     /// The same model on other hardware or with other rounding stays above this cosine similarity.
@@ -123,7 +112,7 @@ public final class ExternalEmbedder: Sendable {
             verifies: !(isQuestion && isVerified))
         do {
             let vector = try await vectors(of: [text], call, areStored: !isQuestion)[0]
-            if vector != nil { state.withLock { $0.queryOutages = Outages() } }
+            if vector != nil { state.withLock { $0.queryOutages = EndpointOutages() } }
             return vector
         } catch {
             // One caller's very long text says nothing about the endpoint's speed.
@@ -151,7 +140,9 @@ public final class ExternalEmbedder: Sendable {
         do {
             let found = try await vectors(of: texts, call, areStored: true)
             // A refused text is sent again later, and should then start no further outage.
-            state.withLock { $0.documentOutages = Outages(count: found.contains(nil) ? $0.documentOutages.count : 0) }
+            state.withLock {
+                $0.documentOutages = EndpointOutages(count: found.contains(nil) ? $0.documentOutages.count : 0)
+            }
             return found
         } catch {
             if deadline == nil || error.kind != .timedOut { record(error, in: \.documentOutages) }
@@ -372,7 +363,7 @@ public final class ExternalEmbedder: Sendable {
     }
 
     /// - Parameter outages: Those of the kind of request that failed, or nil for a check.
-    private func record(_ failure: EndpointFailure, in outages: WritableKeyPath<State, Outages>? = nil) {
+    private func record(_ failure: EndpointFailure, in outages: WritableKeyPath<State, EndpointOutages>? = nil) {
         // A request whose client has left is cut off by this node.
         guard !Task.isCancelled else { return }
         let problem = "the embedding endpoint \(model.endpoint) cannot be used: \(failure.text)"

@@ -191,7 +191,7 @@ extension MemoryOperations {
         guard !reads.isEmpty else { return queries }
         var queries = queries
         var embedded = Array(reads)
-        var embedding = embedding
+        let embedding = embedding
         for position in embedded.indices { await embed(&embedded[position].search, by: embedding) }
         let found = try await gather(caller) { (map) -> [String: RecordSurveyCall] in
             var calls: [String: RecordSurveyCall] = [:]

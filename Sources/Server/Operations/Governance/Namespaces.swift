@@ -98,15 +98,6 @@ extension MemoryOperations {
         try await requireHolder(of: IDSearch(.live, memoryID.map { [$0] } ?? []), writing: namespace, caller)
         let policy = try governance.map(Self.policy)
         let now = now()
-        if policy?.requiresSignature == true { try await requireSignatures(caller) }
-        if policy != nil, namespace == Grant.everywhere || namespace.hasSuffix("/**"),
-            try await !hasLevel(FeatureLevel.history, caller)
-        {
-            let reason =
-                "a subtree policy needs feature level \(FeatureLevel.history), which not all members have yet; "
-                + "nothing was written"
-            throw OperationError(.service(.unavailable(reason: reason)))
-        }
         let command = StandardCommand(
             namespace: namespace, memoryID: memoryID, placeholderID: freshID(), parent: parent,
             policy: policy?.json.text, at: now.text)

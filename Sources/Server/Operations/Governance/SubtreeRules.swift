@@ -40,7 +40,6 @@ extension MemoryOperations {
             command.rule.author = caller.effectiveAgentID
         }
         command.rule.regions = try Self.regionNames(regions ?? [])
-        try await requireLevel(FeatureLevel.fleet, for: "a subtree rule", caller)
         let map = service.fleet()?.map
         command.mapVersion = map?.version ?? 0
         try await requirePlacement(within: command.rule, under: map)

@@ -13,7 +13,6 @@ extension MemoryOperations {
         try await requireHolder(of: IDSearch(.live, [key.sourceID, key.targetID]), caller)
         let now = now()
         let link = LinkCommand(key: key, at: now.text)
-        if signature != nil { try await requireSignatures(caller) }
         let command: Command = signature.map { .signedLink(SignedLinkCommand(link, signature: $0)) } ?? .link(link)
         let committed = try await submit(command, caller, at: now)
         guard case .linked = committed.outcome else { throw refusal(committed) }

@@ -105,13 +105,12 @@ extension MemoryOperations {
         _ caller: Caller
     ) async throws(OperationError) -> (forApply: [LeaseCondition], ended: LeaseCondition?) {
         guard caller.leases.count > 1 else { return (caller.leases, nil) }
-        let countMax = try await hasLevel(FeatureLevel.historyFixes, caller) ? CommandLimits.leasesMax : 1
         var forApply = [caller.leases[0]]
         var reader = caller.detached
         reader.deadline = caller.deadline
         reader.waitMillisecondsMax = caller.waitMillisecondsMax
         for lease in caller.leases.dropFirst() {
-            if forApply.count < countMax, service.fleet()?.owns(lease.name) != false {
+            if forApply.count < CommandLimits.leasesMax, service.fleet()?.owns(lease.name) != false {
                 forApply.append(lease)
             } else if try await !isHeld(lease, reader) {
                 return (forApply, lease)

@@ -49,9 +49,7 @@ extension MemoryOperations {
         id: String, _ correction: CorrectionInput, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Correction>> {
         try check(Validation.id(id) ?? Validation.content(correction.content))
-        let target = try await target(id, looksUp: true, caller) { () throws(OperationError) in
-            try await requireLevel(FeatureLevel.history, for: "correct", caller)
-        }
+        let target = try await target(id, looksUp: true, caller)
         guard let old = target.match else { return try await firstOutcome(of: correction, caller) }
         let sent = correction.content
         var correction = correction
@@ -62,7 +60,6 @@ extension MemoryOperations {
         let input = correction.creation(correcting: old)
         let now = try await synchronizedNow()
         try check(input.validationError(at: now))
-        if input.signature != nil { try await requireSignatures(caller) }
         let agentID = try agentID(of: caller)
         var store = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
@@ -79,9 +76,7 @@ extension MemoryOperations {
         }
         if correction.tier == .long, store.expiresAt == nil { commandOptions.explicitExpiryIDs = [store.id] }
         var command = CorrectCommand(id: target.id, store: store, caller: agentID)
-        if service.featureLevel() >= FeatureLevel.portableJSON {
-            command.inherit(tags: correction.tags == nil, details: correction.metadata == nil)
-        }
+        command.inherit(tags: correction.tags == nil, details: correction.metadata == nil)
         let committed = try await submit(.correct(command), caller, at: now, commandOptions: commandOptions)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
         // The prefix of a retry may match a newer memory, about which there is nothing to advise.

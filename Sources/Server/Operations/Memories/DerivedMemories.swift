@@ -43,7 +43,7 @@ extension MemoryOperations {
         } while hasText.count > askedCount
         let warning =
             "the list of derived memories may be incomplete, because \(silent.sorted().joined(separator: ", ")) "
-            + "could not be asked; erase the memory again when every shard answers and is upgraded"
+            + "could not be asked; erase the memory again when every shard answers"
         return (hasText.filter { $0.value && !given.contains($0.key) }.keys.sorted(), silent.isEmpty ? nil : warning)
     }
 }

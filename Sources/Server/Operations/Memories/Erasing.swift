@@ -49,10 +49,6 @@ extension MemoryOperations {
         let target = try await target(id, in: .erasable, taking: waitMilliseconds / 1_000, caller) {
             () throws(OperationError) in
             try await authorizeErasure(caller)
-            guard service.featureLevel() >= FeatureLevel.history else {
-                let reason = "erasing needs feature level \(FeatureLevel.history), which not all members have yet"
-                throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
-            }
         }
         let command = EraseCommand(id: try await erasedID(of: target, given: id, caller))
         let part = try await minedPart(command.id, caller)
@@ -101,9 +97,7 @@ extension MemoryOperations {
             try fleetView.requireWriter(of: [selection.space.namespace], taking: FleetView.manyStepsSeconds, caller)
         }
         try await authorizeErasure(caller)
-        try await requireLevel(FeatureLevel.records, for: "erasing records", caller)
         try await refusePattern(selection.space, labels: ["*", "**"], caller)
-        if includingLabels { try await requireLevel(FeatureLevel.historyFixes, for: "erasing labels", caller) }
         let now = try await synchronizedNow()
         let matches = try await read("erasable records", caller) { reader throws(StoreError) in
             try reader.matches(of: selection, at: now.nanoseconds)

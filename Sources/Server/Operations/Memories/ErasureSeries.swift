@@ -38,8 +38,6 @@ extension MemoryOperations {
         try await authorizeErasure(caller)
         try check(Validation.namespace(namespace))
         try fleetView.requireOnlyShard(caller)
-        // An older member would rewrite its files after each erasure.
-        try await requireLevel(FeatureLevel.mergeFixes, for: "erasing a namespace", caller)
         let named = try await read("erasable", caller) { reader throws(StoreError) in
             try reader.ids(namedIn: namespace, limit: Self.erasableMax + 1)
         }

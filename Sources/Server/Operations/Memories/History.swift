@@ -14,7 +14,6 @@ extension MemoryOperations {
         let limit = limit ?? Self.versionsDefault
         guard (1...Self.versionsMax).contains(limit) else { throw .invalid("limit must be 1 to \(Self.versionsMax)") }
         try await requireHolder(of: .anyVersion(id), caller)
-        try await requireLevel(FeatureLevel.history, for: "history", caller)
         let found = try await query("history", caller) { (reader, _) throws(StoreError) -> ([String], MemoryHistory?) in
             let ids = try reader.knownIDs(withPrefix: id)
             return (ids, ids.count == 1 ? try reader.history(of: ids[0], before: before, limit: limit) : nil)
@@ -35,9 +34,7 @@ extension MemoryOperations {
     public func revert(
         id: String, to version: UInt64, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(result: Governed<Memory>, warning: String?)> {
-        let target = try await target(id, in: .anyVersion, caller) { () throws(OperationError) in
-            try await requireLevel(FeatureLevel.history, for: "revert", caller)
-        }
+        let target = try await target(id, in: .anyVersion, caller)
         var fullID = target.id
         // The history may be gone or unreadable after the commit, so the warning is read before it too.
         let fleet = service.fleet()
@@ -92,7 +89,6 @@ extension MemoryOperations {
     public func undoPlan(_ request: UndoQuery, _ caller: Caller) async throws(OperationError) -> Stamped<UndoPlan> {
         try check(Validation.agentID(request.agentID), of: "agent_id")
         try fleetView.requireOnlyShard(within: .subtree(pattern: request.namespace), caller)
-        try await requireLevel(FeatureLevel.history, for: "undo", caller)
         let agent = try agentID(of: caller)
         func makePlan(isRegistered: Bool?) async throws(OperationError) -> Stamped<UndoPlan> {
             try await query("undo plan", caller) { (reader, now) throws(StoreError) in
@@ -111,8 +107,7 @@ extension MemoryOperations {
 
     /// Returns the cluster's limits on history, outcomes and the change stream.
     public func retention(_ caller: Caller) async throws(OperationError) -> Stamped<(Retention, Capacity)> {
-        try await requireLevel(FeatureLevel.history, for: "retention", caller)
-        return try await query("retention", caller) { (reader, _) throws(StoreError) in
+        try await query("retention", caller) { (reader, _) throws(StoreError) in
             (try reader.retention(), try reader.capacity())
         }
     }

@@ -15,7 +15,7 @@ struct CurrentIDsCall: ShardCall {
 /// Finds the corrections of a whole page, so that a client needs no request for each row.
 extension Page<Memory> {
     /// Returns the id of the current memory for each superseded memory of a page that the caller has just read.
-    /// - Returns: nil if a shard does not tell, as one of an earlier release does not.
+    /// - Returns: nil if a shard does not respond.
     public func currentIDs(
         on operations: MemoryOperations, as caller: Caller
     ) async throws(OperationError) -> [String: String]? {

@@ -29,21 +29,11 @@ extension MemoryOperations {
         try check(Validation.content(input.content) ?? Validation.metadata(metadata))
         try caller.authorize(.write)
         try fleetView.requireWriter(of: [namespace], caller)
-        try await requireLevel(FeatureLevel.history, for: "remember", caller)
-        if pins {
-            try await requireLevel(FeatureLevel.historyFixes, for: "pin", caller)
-            input.priority = RememberCommand.pinnedPriority
-        }
-        if metadata != [:] || !tags.isEmpty || ttlSeconds != nil {
-            try await requireLevel(FeatureLevel.historyFixes, for: "remember with metadata, tags or ttl_secs", caller)
-            input.metadata = metadata
-            input.tags = tags
-            input.ttlSeconds = ttlSeconds
-        }
-        // Below this level, another spelling would give its lifetime to the stored text.
-        if ttlSeconds == nil || service.featureLevel() >= FeatureLevel.facts {
-            input.content = try await storedSpelling(of: input, in: namespace, caller)
-        }
+        if pins { input.priority = RememberCommand.pinnedPriority }
+        input.metadata = metadata
+        input.tags = tags
+        input.ttlSeconds = ttlSeconds
+        input.content = try await storedSpelling(of: input, in: namespace, caller)
         let isRespelled = input.content != Self.withoutBlankEnds(text)
         input.deriveTitle()
         input.namespace = namespace
@@ -82,9 +72,8 @@ extension MemoryOperations {
         return committed.with(.done(memory))
     }
 
-    /// Returns nil below feature level 16, where apply would keep only the first passage of a long text.
     private func attachment(_ embedded: EmbeddedPassages?, to command: RememberCommand) -> TextVectors? {
-        guard let embedded, service.featureLevel() >= FeatureLevel.portableJSON else { return nil }
+        guard let embedded else { return nil }
         let text = command.expectedText
         return TextVectors(
             model: embedded.model, entries: embedded.vectors.map { .init(text: text, vector: VectorBytes.bytes($0)) })
@@ -107,16 +96,10 @@ extension MemoryOperations {
     /// - Returns: false if there is no such memory.
     public func forget(_ target: WriteTarget, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<Bool>>
     {
-        let reason = "forget"
-        let id = target.id
-        guard try await hasLevel(FeatureLevel.historyFixes, caller) else {
-            let result = try await archive(ids: [id], reason: reason, caller)
-            return result.with(.done(!result.value.archived.isEmpty))
-        }
         var commandOptions = CommandOptions()
-        commandOptions.variant = .archiving(reason: reason)
+        commandOptions.variant = .archiving(reason: "forget")
         let now = now()
-        let command = try await governed(.delete(DeleteCommand(id: id)), by: agentID(of: caller), caller, at: now)
+        let command = try governed(.delete(DeleteCommand(id: target.id)), by: agentID(of: caller), at: now)
         let committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
         switch committed.outcome {
         case .archived(let ids, _): return committed.with(.done(!ids.isEmpty))

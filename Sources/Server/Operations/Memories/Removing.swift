@@ -1,7 +1,7 @@
 /// What a request removed, or would remove.
 public struct RemovalReport: Sendable {
     public var count: Int
-    /// The first memories in the dry run of a forget or a purge, from feature level 13 on.
+    /// The first memories in the dry run of a forget or a purge.
     public var names: [MemoryName]?
     /// Why a collection has left out shards of a fleet.
     public var deferred: String?

@@ -37,7 +37,6 @@ extension MemoryOperations {
         let target = try await target(id, writing: input.namespace, caller)
         let now = try await synchronizedNow()
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
-        if input.signature != nil { try await requireSignatures(caller) }
         var commandOptions = CommandOptions()
         if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
             commandOptions.tierDefaultExpiry = Timestamp.text(
@@ -46,7 +45,7 @@ extension MemoryOperations {
         // v0.6.3 ignores an invalid agent id in an update.
         let agentID = caller.effectiveAgentID ?? IDGenerator.anonymous(options.random())
         let committed = try await submit(
-            try await governed(.update(command), by: agentID, caller, at: now), caller, at: now,
+            governed(.update(command), by: agentID, at: now), caller, at: now,
             commandOptions: commandOptions)
         try target.checkOutcome(committed, expectedVersion: expectedVersion)
         guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
@@ -64,11 +63,10 @@ extension MemoryOperations {
             throw error
         }
         let target = try await target(id, caller)
-        if asOwner { try await requireLevel(FeatureLevel.historyFixes, for: "as_owner", caller) }
         let now = now()
         let command = DeleteCommand(id: target.id, expectedVersion: expectedVersion)
         let committed = try await submit(
-            try await governed(.delete(command), by: agentID, caller, at: now), caller, at: now,
+            governed(.delete(command), by: agentID, at: now), caller, at: now,
             commandOptions: asOwner ? .undoingStore : CommandOptions())
         try target.checkOutcome(committed, expectedVersion: expectedVersion)
         guard case .deleted = committed.outcome else { return try pendingResult(committed, .delete) }

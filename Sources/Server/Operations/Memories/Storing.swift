@@ -34,7 +34,6 @@ extension MemoryOperations {
         let command = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
             scope: input.scope, caller)
-        if input.signature != nil { try await requireSignatures(caller) }
         var commandOptions = CommandOptions()
         commandOptions.explicitExpiryIDs = input.hasExplicitExpiry ? [command.id] : []
         commandOptions.replacesRank = input.replacesRank
@@ -82,8 +81,7 @@ extension MemoryOperations {
         _ store: StoreCommand, by agentID: String, _ commandOptions: CommandOptions, _ caller: Caller, at now: Moment
     ) async throws(OperationError) -> Committed {
         let condition = commandOptions.titleCondition
-        if condition != nil { try await requireLevel(FeatureLevel.records, for: "a conditional store", caller) }
-        let command = try await governed(.store(store), by: agentID, caller, at: now)
+        let command = governed(.store(store), by: agentID, at: now)
         let committed: Committed
         do throws(OperationError) {
             committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
@@ -127,7 +125,6 @@ extension MemoryOperations {
                     id: id, at: now, timeToLive: options.timeToLive,
                     agentID: caller.permit?.key.agentID, scope: nil, caller))
         }
-        if inputs.contains(where: { $0.signature != nil }) { try await requireSignatures(caller) }
         guard !commands.isEmpty else { return Stamped(value: (0, errors)) }
         let committed = try await submit(
             .storeBatch(commands), caller, at: now, mayMissQuorum: true, commandOptions: commandOptions)
@@ -157,19 +154,8 @@ extension MemoryOperations {
     }
 
     /// Wraps an action in a command that is checked against namespace policies.
-    ///
-    /// A new cluster stays below the feature level that supports policies until every member has been heard from, and
-    /// gets the plain command until then. A node that has just joined also sees a low level, so it catches up first.
-    func governed(
-        _ action: GovernedCommand.Action, by agentID: String, _ caller: Caller, at now: Moment
-    ) async throws(OperationError) -> Command {
-        if !service.hasBaseline() { try await barrier(.linearizable, caller) }
-        switch action {
-        case .store(let command) where !service.hasBaseline(): return .store(command)
-        case .delete(let command) where !service.hasBaseline(): return .delete(command)
-        case .update(let command) where service.featureLevel() < FeatureLevel.history: return .update(command)
-        default: return .governed(GovernedCommand(action: action, caller: agentID, pendingID: freshID(), at: now.text))
-        }
+    func governed(_ action: GovernedCommand.Action, by agentID: String, at now: Moment) -> Command {
+        .governed(GovernedCommand(action: action, caller: agentID, pendingID: freshID(), at: now.text))
     }
 
     /// Returns the pending result of a governed write that was queued for approval. Throws for any other outcome.

@@ -227,17 +227,13 @@ extension MemoryOperations {
         return namespaces
     }
 
-    /// A new or restored cluster gets its identity and feature level a few heartbeats after it has a leader.
+    /// A new or restored cluster gets its identity a few heartbeats after it has a leader.
     func waitForWatchedCluster(_ caller: Caller) async throws(OperationError) -> UInt64 {
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000))
         while watchedCluster == nil, ContinuousClock.now < deadline {
             guard await Task.pause(for: .milliseconds(10)) else { break }
         }
         if let watchedCluster { return watchedCluster }
-        let reason = """
-            a watch needs feature level \(FeatureLevel.history), which the cluster reaches when all its members run \
-            this release or a later one
-            """
-        throw OperationError(.service(.unavailable(reason: reason)))
+        throw .unavailable("this node does not know the identity of its cluster yet")
     }
 }

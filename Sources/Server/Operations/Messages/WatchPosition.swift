@@ -38,9 +38,9 @@ extension WatchPosition {
 }
 
 extension MemoryOperations {
-    /// The cluster's identity, or nil while the cluster cannot be watched.
+    /// The cluster's identity, or nil until this node has applied it.
     var watchedCluster: UInt64? {
         let identity = service.clusterIdentity()
-        return identity != 0 && service.featureLevel() >= FeatureLevel.history ? identity : nil
+        return identity != 0 ? identity : nil
     }
 }

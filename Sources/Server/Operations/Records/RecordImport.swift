@@ -102,8 +102,6 @@ extension ImportRecordsCommand {
         named name: String, on operations: MemoryOperations, as caller: Caller
     ) async throws(OperationError) -> MergeReport {
         let command = Command.importRecords(self)
-        try await operations.requireLevel(FeatureLevel.records, for: "importing records", caller)
-        try await operations.requireLevel(command.featureLevel, for: "importing vectors", caller)
         var own = caller
         own.idempotency = caller.idempotency.map {
             Idempotency(

@@ -12,9 +12,6 @@ extension MemoryOperations {
         // Apply checks this too, but not for a retry, whose stored outcome may belong to another key of the agent.
         if let reason = caller.permit.flatMap(command.denialReason) { throw OperationError(.denied(by: reason)) }
         try fleetView.requireWriter(ofRecords: steps.map(\.access.selection), caller)
-        try await requireLevel(FeatureLevel.records, for: "writing records", caller)
-        let feature = command.popsOldest ? "popping the oldest record" : "storing vectors"
-        try await requireLevel(Command.writeRecords(command).featureLevel, for: feature, caller)
         for step in steps {
             guard case .deleteAll(let selection) = step.action else { continue }
             try await refusePattern(selection.space, labels: ["**"], caller)
@@ -35,10 +32,6 @@ extension MemoryOperations {
             guard let reason = caller.permit?.denialReason(for: .read, in: query.selection) else { continue }
             throw OperationError(.denied(by: reason))
         }
-        if queries.contains(where: { $0.vector != nil }) {
-            try await requireLevel(FeatureLevel.externalVectors, for: "searching by a vector", caller)
-        }
-        try await requireLevel(FeatureLevel.records, for: "reading records", caller)
         var isLocal = true
         let found = try await read(within: .union(queries.map { ShardReach($0.selection) }), caller) {
             (caller) throws(OperationError) in
@@ -84,8 +77,7 @@ extension MemoryOperations {
     public func recordSpaces(
         _ spaces: SpaceQuery, _ caller: Caller
     ) async throws(OperationError) -> Stamped<RecordPage<SpaceCount>> {
-        try await requireLevel(FeatureLevel.records, for: "listing spaces", caller)
-        return try await read(within: ShardReach(spaces), caller) { (caller) throws(OperationError) in
+        try await read(within: ShardReach(spaces), caller) { (caller) throws(OperationError) in
             try await query("spaces", caller) { (reader, now) throws(StoreError) in
                 try reader.recordSpaces(spaces, at: now.nanoseconds)
             }

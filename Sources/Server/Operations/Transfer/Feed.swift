@@ -26,7 +26,6 @@ extension MemoryOperations {
             throw .invalid("wait must be 0 to \(Self.feedWaitSecondsMax) seconds")
         }
         try check(requested.region.flatMap(Validation.region), of: "region")
-        try await requireLevel(FeatureLevel.externalVectors, for: "the feed", caller)
         let page = try await readFeed(requested, caller)
         guard waitSeconds > 0, page.value.position.index == requested.after?.index, page.value.isEmpty else {
             return page

@@ -242,7 +242,7 @@ extension MemoryOperations {
         rows.at = now.text
         if !batch.rest.requests.isEmpty { try caller.authorize(.approve) }
         var commandOptions = CommandOptions()
-        if batch.replacesRank, service.featureLevel() >= FeatureLevel.removals {
+        if batch.replacesRank {
             commandOptions.replacesRank = true
             rows.memories = rows.memories.map(batch.markingMissingRank)
         }
@@ -250,12 +250,9 @@ extension MemoryOperations {
         let move = FullImportCommand(merge, extras: batch.rest)
         var command = Command.fullImport(move)
         if !batch.signers.isEmpty || !batch.signedLinks.isEmpty {
-            try await requireSignatures(caller)
             command = .signedImport(SignedImportCommand(signers: batch.signers, rows: move, links: batch.signedLinks))
         } else if batch.rest == ExportExtras() {
-            await waitForFirstLevel(caller)
-            let keepsAll = try await hasLevel(FeatureLevel.changeStream, caller)
-            command = keepsAll || caller.asAgent != nil ? .mergeRows(merge) : .importRows(rows)
+            command = .mergeRows(merge)
         }
         let committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
         switch committed.outcome {

@@ -48,7 +48,6 @@ extension MemoryOperations {
         _ given: ImportBatch, rule: ConflictRule, skipsRemoved: Bool, _ caller: Caller
     ) async throws(OperationError) -> ImportBatch {
         var batch = given
-        if skipsRemoved { try await requireLevel(FeatureLevel.history, for: "skip_removed", caller) }
         // A row that loses its conflict still enters the log, so on request any differing one is left out.
         let rule = skipsRemoved ? .replace : rule
         let found = try await findings(on: given, rule: rule, skipsRemoved: skipsRemoved, caller)

@@ -26,9 +26,6 @@ public struct PeerView: Sendable {
 }
 
 extension MemoryOperations {
-    /// Whether this store ignores a pushed standard that is older than its own.
-    public var ordersStandards: Bool { service.featureLevel() >= FeatureLevel.facts }
-
     private static let sinceDefault = 500
     /// Merges the changes that a peer pushed. The idempotency key is ignored, because peers send the memory's id as the
     /// key for every change to that memory.
@@ -47,7 +44,6 @@ extension MemoryOperations {
         try check(claimed.flatMap(Validation.agentID), of: "x-agent-id")
         try check(push.storeID.flatMap(Validation.agentID), of: "sender_store_id")
         var push = push
-        if service.featureLevel() < FeatureLevel.mergeAndAuthFixes { push.storeID = nil }
         var report = PushReport()
         if push.storeID != nil, !push.isDryRun, !push.memories.isEmpty {
             (push, report) = try await read("refused rows", caller) { [push] reader throws(StoreError) in

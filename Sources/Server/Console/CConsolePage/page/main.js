@@ -145,6 +145,6 @@ byID('identity').addEventListener('click', () => identityDialog(start));
 byID('theme').addEventListener('click', () => useTheme(themes[(themes.indexOf(theme.get()) + 1) % themes.length]));
 useTheme(themes.includes(theme.get()) ? theme.get() : themes[0]);
 route();
-// Polling keeps the count current where the stream is refused, as in a cluster that is not fully upgraded.
+// Polling keeps the count current where the stream is refused.
 repeat(15_000, new AbortController().signal, countWaiting);
 afterChanges(new AbortController().signal, concernsRequests, countWaiting);

@@ -94,7 +94,7 @@ function byline(memory) {
 
 /** `hit` is the memory as recall has answered it, if it has. `changed(id)` is told what to show after a write. */
 export async function memoryDetail(id, hit, signal, changed) {
-  // A memory is shown even if its history cannot be read, as in a cluster that is not fully upgraded.
+  // A memory is shown even if its history cannot be read.
   const [memory, history] = await Promise.all([
     optional(memoryWithCorrection(id, signal)), optional(readHistory(id, signal)).catch((error) => ({ error })),
   ]);

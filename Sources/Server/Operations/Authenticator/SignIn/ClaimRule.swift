@@ -55,8 +55,6 @@ struct ClaimRule {
         return parts.count > 1 ? WrittenText.trimmed(parts[0]) : nil
     }
 
-    static func hasQuotedValue(_ text: String) -> Bool { text.contains(/=\s*["']/) }
-
     private static func splitQuoted(_ text: String) -> (Condition, rest: String?)? {
         guard text.contains(where: "\"'".contains),
             let match = text.wholeMatch(of: /\s*([^\s=]+)\s*=\s*("[^"]+"|'[^']+')(\*?)(?:\s* and (.*))?/)

@@ -24,12 +24,6 @@ extension IdentityProvider {
         resource?.wholeMatch(of: #/(.+[^/]/mcp)/?/#).map { $0.output.1 + "/agent" }
     }
 
-    /// The feature level from which all nodes read these settings alike.
-    var requiredLevel: UInt16 {
-        audienceClaim != nil || rules.contains(where: ClaimRule.hasQuotedValue)
-            ? FeatureLevel.facts : FeatureLevel.historyFixes
-    }
-
     /// Checks the settings, and returns grants that include all that their rules can give.
     func validatedGrants(for agents: String) throws(OperationError) -> [Grant] {
         guard agents.hasSuffix("*"), agents != "*" else {
@@ -74,9 +68,6 @@ extension IdentityProvider {
 }
 
 extension Authenticator {
-    /// The feature level that every shard of the fleet has, because it stores the providers.
-    var providersLevel: UInt16 { service.keyRing().providers.map(\.settings.requiredLevel).max() ?? 0 }
-
     /// Returns the active keys that take the same tokens as a provider's key, including itself. The first decides.
     public func keysForSameTokens(as key: AccessKey) -> [KeyID] {
         guard let settings = key.provider else { return [] }
