@@ -1,3 +1,4 @@
+import JSON
 import Operations
 import Testing
 
@@ -15,6 +16,41 @@ struct CombinationsTests {
         func send(_ request: Request) async throws -> Reply {
             var request = request
             if request.method == "GET" { request.headers = [("x-api-key", Agent.root.secret)] }
+            return try await store.send(request)
+        }
+    }
+
+    /// Each bug breaks the property of facts that has its number.
+    enum FactBug: Int, CaseIterable {
+        case dropsRememberedTexts = 6
+        case ignoresUsers
+        case pinsRecalledMemories
+    }
+
+    private struct FactBreakingStore: StoreUnderTest {
+        static let bug = TaskLocal<FactBug?>(wrappedValue: nil)
+        let store: SingleStore
+
+        init(options: OperationOptions) throws { store = try SingleStore(options: options) }
+        func scrubbedFiles() throws -> [[UInt8]] { try store.scrubbedFiles() }
+
+        func send(_ request: Request) async throws -> Reply {
+            var request = request
+            switch (Self.bug.get(), request.target) {
+            case (.dropsRememberedTexts, "/api/v2/remember"):
+                return Reply(status: 201, headers: .init(), body: Array("{}".utf8))
+            case (.ignoresUsers, "/api/v2/remember"):
+                request.arguments = request.arguments.adding("metadata", .object(JSONObject()))
+            case (.pinsRecalledMemories, "/api/v1/recall"):
+                let reply = try await store.send(request)
+                for hit in try reply.result()?.list("memories") ?? [] {
+                    var pin = Request("pin", "PUT", "/api/v1/memories/\(hit.string("id"))", ["priority": 10])
+                    pin.headers = request.headers.filter { $0.0 == "x-api-key" }
+                    _ = try await store.send(pin)
+                }
+                return reply
+            default: break
+            }
             return try await store.send(request)
         }
     }
@@ -37,11 +73,14 @@ struct CombinationsTests {
         #expect(campaign.shortfall(below: 100) != nil)
     }
 
-    @Test func `the properties of facts fail under the rules of feature level 13`() async throws {
-        var campaign = try await CombinationCampaign()
-        campaign.level = 13
-        for seed: UInt64 in [7, 18, 47] { try await campaign.run(seed: seed) }
-        #expect(campaign.failures.map { $0.heading.prefix(1) } == ["6", "7", "8"])
+    @Test(arguments: FactBug.allCases)
+    func `each property of facts detects an injected bug`(bug: FactBug) async throws {
+        var campaign = try await CombinationCampaign(on: FactBreakingStore.self)
+        var isFound: Bool { campaign.failures.contains { $0.heading.hasPrefix("\(bug.rawValue):") } }
+        try await FactBreakingStore.bug.withValue(bug) {
+            for seed in UInt64(1)...50 where !isFound { try await campaign.run(seed: seed) }
+        }
+        #expect(isFound, "\(campaign.failures.map(\.heading))")
     }
 
     @Test func `a leak is found and shrunk to a few steps`() async throws {

@@ -16,19 +16,19 @@ import Testing
         #expect(try await MeshComparison(seed: seed).violations == [])
     }
 
-    @Test(arguments: ["Mneme has dropped", "removals undone"])
-    func `the comparison detects the faults of feature level 14`(fault: String) async throws {
+    @Test(arguments: [(MeshBug.deletesPushedRows, "Mneme has dropped"), (.ignoresPushedRemovals, "removals undone")])
+    func `the comparison detects an injected bug`(bug: MeshBug, fault: String) async throws {
         var violations: [String] = []
-        for seed in UInt64(1)...500 where !violations.contains(where: { $0.hasPrefix(fault) }) {
-            violations = try await MeshComparison(seed: seed, level: 14).violations
+        for seed in UInt64(1)...20 where !violations.contains(where: { $0.hasPrefix(fault) }) {
+            violations = try await MeshComparison(seed: seed, bug: bug).violations
         }
         #expect(violations.contains { $0.hasPrefix(fault) })
     }
 
-    @Test func `the merge rules of feature level 7 are detected as losing memories`() async throws {
+    @Test func `a store that deletes pushed rows is detected as losing memories`() async throws {
         var texts: [String] = []
         for seed in UInt64(1)...20 where !texts.contains(where: { $0.contains("has lost") }) {
-            texts += try await MeshRun(seed: seed, level: 7).perform().violations.map(\.text)
+            texts += try await MeshRun(seed: seed, bug: .deletesPushedRows).perform().violations.map(\.text)
         }
         #expect(texts.contains { $0.contains("has lost") })
     }

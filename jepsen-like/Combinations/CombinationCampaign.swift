@@ -21,8 +21,6 @@ public struct CombinationCampaign {
     private let store: any StoreUnderTest.Type
     private let reads: ReadTable
     private let tally = Tally()
-    /// An earlier feature level, whose corrected faults show that the properties can fail.
-    public var level: UInt16?
 
     /// How often each exemption was used, and the share of a fleet's answers that was compared.
     public var coverage: [String] { tally.lines }
@@ -35,17 +33,13 @@ public struct CombinationCampaign {
 
     /// Says so if the exemptions have excused more answers than they did when that share was recorded.
     public var shortfall: String? {
-        guard level == nil, seedCount >= Self.seedsForShareMin else { return nil }
+        guard seedCount >= Self.seedsForShareMin else { return nil }
         return shortfall(below: Self.comparedPercentMin)
     }
 
     func shortfall(below percentMin: Int) -> String? {
         guard let percent = tally.comparedPercent, percent < percentMin else { return nil }
         return "only \(percent) % of the answers were compared, and at least \(percentMin) % must be"
-    }
-
-    private func newRun() async throws -> Run {
-        try await SingleStore.level.withValue(level ?? SingleStore.level.get()) { try await Run(on: store) }
     }
 
     /// - Parameter onFleet: Whether to use three shards, with moves between the steps.
@@ -63,7 +57,7 @@ public struct CombinationCampaign {
     /// Runs one sequence up to its first violation.
     public mutating func run(seed: UInt64) async throws {
         seedCount += 1
-        let run = try await newRun()
+        let run = try await Run(on: store)
         defer { unexercised.subtract(run.exercised) }
         do {
             try await Tally.current.withValue(tally) { [reads] in
@@ -85,7 +79,7 @@ public struct CombinationCampaign {
     public func shrink(_ failure: Failure) async throws -> Failure {
         var best = failure
         func attempt(_ steps: [Step]) async throws {
-            let run = try await newRun()
+            let run = try await Run(on: store)
             do { for step in steps { try await run.perform(step) } } catch let violation as Violation {
                 if violation.kind == failure.violation.kind { (best.violation, best.steps) = (violation, run.steps) }
             }

@@ -18,9 +18,6 @@ protocol StoreUnderTest {
 struct SingleStore: StoreUnderTest {
     private final class Body: Sendable { let bytes = Mutex<[UInt8]>([]) }
 
-    /// The feature level of new stores.
-    static let level = TaskLocal(wrappedValue: FeatureLevel.max)
-
     let local: LocalStore
     let operations: MemoryOperations
     private let api: MemoryAPI
@@ -28,7 +25,7 @@ struct SingleStore: StoreUnderTest {
     init(options: OperationOptions) throws { try self.init(identity: 1, options: options) }
 
     init(identity: UInt64, options: OperationOptions) throws {
-        local = try LocalStore(featureLevel: Self.level.get(), identity: identity, touchClock: options.clockNanoseconds)
+        local = try LocalStore(identity: identity, touchClock: options.clockNanoseconds)
         operations = MemoryOperations(service: local, options: options)
         api = MemoryAPI(operations)
     }

@@ -53,15 +53,15 @@ public actor MeshRun {
     private var nesting = 0
     private var isSettling = false
 
-    /// Creates the mesh for one seed. `level` is the feature level of the Mneme stores.
-    public init(seed: UInt64, level: UInt16 = FeatureLevel.max, trace: (@Sendable (String) -> Void)? = nil) throws {
+    /// Creates the mesh for one seed. `bug` is injected into the Mneme stores.
+    public init(seed: UInt64, bug: MeshBug? = nil, trace: (@Sendable (String) -> Void)? = nil) throws {
         var random = SplitMix64(seed: seed)
         let clock = clock
         stores = try Self.names.map { name in
             guard MeshChecker.mnemeStores.contains(name) else {
                 return .legacy(LegacyNode(hostName: name, clockNanoseconds: clock.now))
             }
-            return try .mneme(name: name, level: level, seed: random.next(), clock: clock)
+            return try .mneme(name: name, bug: bug, seed: random.next(), clock: clock)
         }
         for number in 0..<Self.scenarioCount {
             let usable = Bool.random(using: &random) ? MeshChecker.mnemeStores : Self.names

@@ -19,7 +19,7 @@ struct SimulatedSender: Sendable {
         _ store: SimulatedStore, name: String, peer: String, clock: MeshClock,
         transport: @escaping @Sendable (PeerRequest) async -> HTTPResponse?
     ) async throws {
-        guard case .mneme(let service, _) = store else { return nil }
+        guard case .mneme(let service, _, _) = store else { return nil }
         let address = "http://\(peer)"
         func context() -> PeerContext {
             let client = PeerClient(quorumTimeoutMilliseconds: 0) { request async throws(ExchangeError) in

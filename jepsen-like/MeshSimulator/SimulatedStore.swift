@@ -17,19 +17,41 @@ final class MeshClock: Sendable {
     func advance(milliseconds: Int) { nanoseconds.wrappingAdd(Int64(milliseconds) * 1_000_000, ordering: .relaxed) }
 }
 
+/// A bug in how Mneme takes a push, which shows that the checks of a mesh can fail.
+public enum MeshBug: Sendable {
+    case deletesPushedRows, ignoresPushedRemovals
+
+    fileprivate func respond(toPush request: APIRequest, through api: MemoryAPI) async -> APIResponse {
+        // The route reports a body that is not JSON.
+        guard let push = try? JSONValue.parse(request.body) else { return await api.respond(to: request) }
+        var request = request
+        switch self {
+        case .ignoresPushedRemovals:
+            request.body = push.adding("deletions", .array([])).adding("archives", .array([])).encoded()
+            return await api.respond(to: request)
+        case .deletesPushedRows:
+            let response = await api.respond(to: request)
+            for id in (push["memories"]?.arrayValue ?? []).compactMap({ $0["id"]?.stringValue }) {
+                _ = await api.respond(to: APIRequest(method: "DELETE", path: "/api/v1/memories/\(id)"))
+            }
+            return response
+        }
+    }
+}
+
 /// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
 enum SimulatedStore: Sendable {
-    case mneme(LocalStore, MemoryAPI)
+    case mneme(LocalStore, MemoryAPI, MeshBug?)
     case legacy(LegacyNode)
 
-    static func mneme(name: String, level: UInt16, seed: UInt64, clock: MeshClock) throws -> SimulatedStore {
-        let service = try LocalStore(featureLevel: level)
+    static func mneme(name: String, bug: MeshBug?, seed: UInt64, clock: MeshClock) throws -> SimulatedStore {
+        let service = try LocalStore()
         let random = Mutex(SplitMix64(seed: seed))
         let operations = MemoryOperations(
             service: service,
             options: OperationOptions(clockNanoseconds: clock.now, random: { random.withLock { $0.next() } }),
             peers: FederationInfo(quorumWrites: 1, health: PeerHealth(), storeID: { name }))
-        return .mneme(service, MemoryAPI(operations))
+        return .mneme(service, MemoryAPI(operations), bug)
     }
 
     func respond(_ method: String, _ target: String, body: [UInt8] = []) async -> (status: Int, body: [UInt8]) {
@@ -37,11 +59,15 @@ enum SimulatedStore: Sendable {
         case .legacy(let peer):
             let reply = await peer.handle(method, target, body: body)
             return (reply?.status ?? 500, reply?.body ?? [])
-        case .mneme(_, let api):
+        case .mneme(_, let api, let bug):
             let parts = target.split(separator: "?", maxSplits: 1).map(String.init)
             let request = APIRequest(
                 method: method, path: parts[0], rawQuery: parts.dropFirst().first,
                 headers: APIHeaders([("content-type", "application/json")]), body: body)
+            if let bug, request.path == "/api/v1/sync/push" {
+                let response = await bug.respond(toPush: request, through: api)
+                return (response.status, response.body)
+            }
             let response = await api.respond(to: request)
             return (response.status, response.body)
         }

@@ -46,10 +46,7 @@ final class FleetStore: StoreUnderTest {
 
     init(options: OperationOptions) throws {
         startNanoseconds = options.clockNanoseconds()
-        // `FleetDifferences` describes only the newest level.
-        if SingleStore.level.get() == FeatureLevel.max {
-            reference = try SingleStore(options: draws.options(options, for: "reference"))
-        }
+        reference = try SingleStore(options: draws.options(options, for: "reference"))
         shards = try Shards { [draws] in draws.options(options, for: $0) }
     }
 

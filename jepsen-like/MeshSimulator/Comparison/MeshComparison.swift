@@ -1,6 +1,5 @@
 import HistoryCheckers
 import JSON
-import MnemeStore
 
 /// Takes the same steps in a mesh with Mneme and in one without, and checks the invariant of
 /// docs/reference/federation.md. The exemptions name their rows in its table of scenarios.
@@ -25,10 +24,10 @@ public struct MeshComparison: Sendable {
     public private(set) var withoutMneme: [Defect] = []
     public private(set) var violations: [String] = []
 
-    public init(seed: UInt64, level: UInt16 = FeatureLevel.max, trace: (@Sendable (String) -> Void)? = nil) async throws
-    {
-        let mesh = try await ScriptedMesh(level: level, trace: trace)
-        let control = try await ScriptedMesh(level: nil, trace: nil)
+    /// - Parameter bug: Is injected into the Mneme store.
+    public init(seed: UInt64, bug: MeshBug? = nil, trace: (@Sendable (String) -> Void)? = nil) async throws {
+        let mesh = try await ScriptedMesh(hasMneme: true, bug: bug, trace: trace)
+        let control = try await ScriptedMesh(hasMneme: false, bug: nil, trace: nil)
         for (number, step) in MeshStep.plan(seed: seed).enumerated() {
             try await mesh.take(step, number: number)
             try await control.take(step, number: number)

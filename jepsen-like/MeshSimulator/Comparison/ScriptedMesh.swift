@@ -37,13 +37,13 @@ actor ScriptedMesh {
     private var watermarks: [[Int]: String] = [:]
     private var settledTopics: Set<Int> = []
 
-    /// - Parameter level: The feature level of the third store, or nil to make it a v0.6.3 node.
-    init(level: UInt16?, trace: (@Sendable (String) -> Void)?) async throws {
+    /// - Parameter hasMneme: Whether the third store is Mneme's, and not a v0.6.3 node.
+    init(hasMneme: Bool, bug: MeshBug?, trace: (@Sendable (String) -> Void)?) async throws {
         stores = try Self.names.enumerated().map { [clock] number, name in
-            guard let level, number == MeshStep.third else {
+            guard hasMneme, number == MeshStep.third else {
                 return .legacy(LegacyNode(hostName: name, clockNanoseconds: clock.now))
             }
-            return try .mneme(name: name, level: level, seed: 1, clock: clock)
+            return try .mneme(name: name, bug: bug, seed: 1, clock: clock)
         }
         self.trace = trace
         try await startSenders()

@@ -19,12 +19,9 @@ struct CombinationsCommand: AsyncParsableCommand {
     var brief = false
     @Flag(help: "Use three shards whose subtrees move, and compare their answers with those of one store.")
     var fleet = false
-    @Option(help: "An earlier feature level. At 13, the properties of facts must fail.")
-    var level: UInt16?
 
     func run() async throws {
         var campaign = try await CombinationCampaign(onFleet: fleet)
-        campaign.level = level
         let all = seeds.flatMap { $0.first...$0.last }
         for seed in all { try await campaign.run(seed: seed) }
         for failure in campaign.failures {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import MeshSimulator
-import MnemeStore
 
 /// `mneme-sim mesh`: federated stores on virtual time, one seed per run.
 struct MeshCommand: AsyncParsableCommand {
@@ -12,8 +11,6 @@ struct MeshCommand: AsyncParsableCommand {
     var seed: UInt64 = 1
     @Option(help: "The number of seeds.")
     var count: UInt64 = 1
-    @Option(help: "Feature level of the Mneme stores. Below 15 their merge rules lose memories.")
-    var level = FeatureLevel.max
     @Flag(help: "Print every request.")
     var trace = false
 
@@ -23,9 +20,9 @@ struct MeshCommand: AsyncParsableCommand {
         var withoutMneme: [MeshComparison.Defect] = []
         let output: @Sendable (String) -> Void = { print($0) }
         for seed in seed..<(seed + count) {
-            let titles = try await MeshRun(seed: seed, level: level, trace: trace ? output : nil).perform()
+            let titles = try await MeshRun(seed: seed, trace: trace ? output : nil).perform()
             if trace { print("COMPARISON") }
-            let comparison = try await MeshComparison(seed: seed, level: level, trace: trace ? output : nil)
+            let comparison = try await MeshComparison(seed: seed, trace: trace ? output : nil)
             withMneme += comparison.withMneme
             withoutMneme += comparison.withoutMneme
             guard let violation = titles.violations.first?.text ?? comparison.violations.first else { continue }
