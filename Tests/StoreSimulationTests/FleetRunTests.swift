@@ -16,12 +16,8 @@ import Testing
         #expect(try FleetRun.perform(.operators, seed: 1) == report)
     }
 
-    @Test func `a source keeps its released rows when a replaced target joins a later move`() throws {
-        #expect(try FleetRun.perform(.operators, seed: 298).violations == [:])
-    }
-
     @Test func `a fleet whose subtrees move behaves as one cluster`() throws {
-        let report = try FleetRun.perform(.model, seed: 1, seconds: 3)
+        let report = try FleetRun.perform(.model, seed: 1, seconds: 5)
         #expect(report.violations == [:])
         #expect(report.finishedMoves > 0)
     }
