@@ -65,6 +65,9 @@ def build(tree: Path, condition: str, arguments: list[str]) -> None:
     (tree / "Sources/recorder").mkdir()
     for source in HERE / "main.swift", TESTS / "RecordedLog.swift":
         shutil.copy(source, tree / "Sources/recorder")
+    # Releases up to 0.7.0 lack that function, because their `read` works at every level.
+    if not any("func readAtAnyLevel" in path.read_text() for path in tree.glob("Sources/StateMachine/**/*.swift")):
+        replace(tree / "Sources/recorder/RecordedLog.swift", "readAtAnyLevel", "read")
     modules = ["StateMachine", "StoreSimulation"]
     modules += [name for name in ("Store", "MnemeStore") if f'name: "{name}"' in (tree / "Package.swift").read_text()]
     with open(tree / "Package.swift", "a") as manifest:

@@ -10,7 +10,8 @@ import Store
 
 /// A log, and the digests that a build computed for it.
 ///
-/// `jepsen-like/ReleasedRules/record` also compiles this file with each release, so it uses only what all of them have.
+/// `jepsen-like/ReleasedRules/record` also compiles this file with each release, so it uses only what all of them have,
+/// and `readAtAnyLevel`, which that script replaces.
 struct RecordedLog: Codable {
     /// Each is `level N` for a configuration, or a command in hexadecimal, which is empty for a no-op.
     var entries: [String]

@@ -26,7 +26,7 @@ import Testing
         return "at index \(entry.index): \(try CommandCodec.decode(entry.command))"
     }
 
-    @Test(arguments: [7, 12, 13, 14, 15, 16])
+    @Test(arguments: [7, 12, 13, 14, 15, 16, 17])
     func `the logs of a release replay to its outcomes and digests`(level: Int) throws {
         let logs = try logs(level: level)
         try #require(!logs.isEmpty)
@@ -40,8 +40,9 @@ import Testing
     }
 
     /// SQLite promises no order without `ORDER BY`, and each version plans queries in its own way.
-    @Test func `apply does not depend on the order in which SQLite returns unordered rows`() throws {
-        for (number, log) in try logs(level: 16).enumerated() {
+    @Test(arguments: [16, 17])
+    func `apply does not depend on the order in which SQLite returns unordered rows`(level: Int) throws {
+        for (number, log) in try logs(level: level).enumerated() {
             let test = try TestStore()
             try #require(test.store.writer).database.execute("PRAGMA reverse_unordered_selects = ON")
             let plain = try TestStore()

@@ -44,6 +44,35 @@ import Testing
         }
     }
 
+    @Test func `a peer's deletion leaves a tombstone beside an archived copy`() throws {
+        try expectRule(from: FeatureLevel.removals) { test in
+            try test.apply(.store(storing("a")))
+            try test.archive("a")
+            var push = PushCommand(sender: "peer", at: time(2))
+            push.storeID = "peer"
+            push.deletions = ["a"]
+            push.removalTimes = [PresenceTime(id: "a", nanoseconds: baseNanoseconds + 2_000_000_000)]
+            try test.apply(.push(push))
+            return try test.count("tombstones") == 1
+        }
+    }
+
+    @Test func `an import lowers a priority`() throws {
+        try expectRule(from: FeatureLevel.removals) { test in
+            try test.apply(.store(storing("a")))
+            var lowered = try #require(try test.memory("a"))
+            lowered.priority = 1
+            lowered.updatedAt = time(5)
+            let rows = ImportCommand(memories: [ImportedMemory(lowered)], at: time(6))
+            var options = CommandOptions()
+            options.replacesRank = true
+            var merge = envelope(.mergeRows(MergeRowsCommand(rows: rows, rule: .replace)))
+            merge.options = options
+            _ = try test.apply([merge])
+            return try test.memory("a")?.priority == 1
+        }
+    }
+
     @Test func `a purge removes the text from stored outcomes`() throws {
         try expectRule(from: FeatureLevel.history) { test in
             try test.apply(.store(storing("a")))
