@@ -149,6 +149,7 @@ STEPS = [
         "sqlite-versions", "python3 -B Tests/Integration/Recovery/sqlite_versions.py .build/release/mneme",
         requires=MICROMAMBA),
     Step("first-start", "python3 -B Tests/Integration/Recovery/first_start.py .build/release/mneme $(date +%s)"),
+    Step("all-stored-data", f"MNEME={MNEME} python3 -B Tests/Integration/Releases/stored_data.py"),
     Step("sabotage", f"scripts/packages debian etcd-server && {HARNESS} sabotage --only bugs"),
     Step("lies", f"{HARNESS} sabotage --only lies --attempts 3"),
     Step("chaos-tls", f"{HARNESS} run --tls --seconds 10"),
