@@ -16,6 +16,8 @@ public struct RequestRouting: Sendable {
     var senderMapVersion: UInt64?
     /// This shard's epoch when the request was routed. Nil outside a fleet.
     var routedEpoch: UInt64?
+    /// Whether the request has been routed. A node that has just joined a shard may do that before it knows its fleet.
+    var isRouted = false
     /// Whether this shard keeps the outcome of the write, whose namespaces a move has separated since.
     var hasKeptOutcome = false
     /// Set once a request for a lease has been routed.

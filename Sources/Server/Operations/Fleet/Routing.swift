@@ -31,6 +31,7 @@ extension MemoryOperations {
             let version = fleetView.fleetMap()?.version
             var attempt = caller
             attempt.routing.routedEpoch = service.fleet()?.epoch
+            attempt.routing.isRouted = true
             do {
                 try fleetView.requireConfinedShard(caller)
                 let result = try await run(attempt, request, here)

@@ -116,9 +116,10 @@ extension FleetView {
                     + "use export and import, or sync with a cluster that is not in a fleet"))
     }
 
-    /// Whether this shard has given or taken a subtree since the request was routed.
+    /// Whether this shard has given or taken a subtree, or this node has learned of its fleet, since the request was
+    /// routed.
     func hasMoved(during caller: Caller) -> Bool {
-        caller.routing.routedEpoch.map { $0 != service.fleet()?.epoch } ?? false
+        caller.routing.isRouted && caller.routing.routedEpoch != service.fleet()?.epoch
     }
 
     func requireSameEpoch(_ caller: Caller) throws(OperationError) {
@@ -128,7 +129,7 @@ extension FleetView {
     /// Throws if a write did nothing because it met a move, or rows of another shard.
     func checkOwnership(of outcome: Outcome, _ caller: Caller) throws(OperationError) {
         if case .refused(.frozen, _) = outcome { throw OperationError(.moving) }
-        if caller.routing.routedEpoch != nil, outcome.foundNothing { try requireSameEpoch(caller) }
+        if outcome.foundNothing { try requireSameEpoch(caller) }
         // The move that divided the write may have taken the outcome of an earlier attempt with it.
         if case .refused(.fleetConflict, _) = outcome { try requireSameEpoch(caller) }
         guard case .refused(.elsewhere, let owner) = outcome else { return }
