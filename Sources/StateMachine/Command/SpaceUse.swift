@@ -18,6 +18,8 @@ extension Command {
         // Records go on expiring, and a reader is not told that its renewal has failed.
         case .renewRecords: .frees
         case .key(.revoke): .frees
+        // No removal is served until the migration has ended.
+        case .migrateRows: .frees
         case .lease(let command):
             switch command.action {
             case .release, .leave: .prepares

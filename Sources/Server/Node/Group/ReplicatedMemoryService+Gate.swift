@@ -13,7 +13,10 @@ extension ReplicatedMemoryService {
         let level = store.featureLevel()
         // Every log begins at level 0, which a new cluster or member leaves without an upgrade.
         guard !store.isReadable(), level > 0 else { return nil }
-        guard level < FeatureLevel.min else { return "this node serves once the stored memories are migrated" }
+        guard level < FeatureLevel.min else {
+            let advice = reserve.shortage == nil ? "" : "; its disk is nearly full, so enlarge it or remove other files"
+            return "this node serves once the stored memories are migrated" + advice
+        }
         return """
             this node's store has feature level \(level), and serves from level \(FeatureLevel.min) on: the leader \
             raises the level once no running member has an older release

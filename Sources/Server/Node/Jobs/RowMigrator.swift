@@ -9,6 +9,8 @@ import Service
 /// state.
 struct RowMigrator: Sendable {
     private static let rowsPerStep = 256
+    private static let pause = Duration.milliseconds(100)
+    private static let pauseMax = Duration.seconds(5)
 
     let service: ReplicatedMemoryService
     let store: MemoryStore
@@ -19,9 +21,8 @@ struct RowMigrator: Sendable {
     /// Runs until the store is readable, or the task is cancelled.
     func run() async {
         let listener = service.context.activity.makeListener()
-        while !store.isReadable(),
-            await listener.wait(atLeast: .milliseconds(100), atMost: store.isMigrating() ? .zero : nil)
-        {
+        var pause = Self.pause
+        while !store.isReadable(), await listener.wait(atLeast: pause, atMost: store.isMigrating() ? .zero : nil) {
             guard isLeader(), store.isMigrating() else { continue }
             logger.info("migrating stored memories; the cluster serves when that is done")
             do throws(ServiceError) {
@@ -30,6 +31,7 @@ struct RowMigrator: Sendable {
             } catch {
                 // This leader or the next one resumes the migration.
                 logger.notice("migration of stored memories postponed: \(error)")
+                pause = min(pause * 2, Self.pauseMax)
             }
         }
     }
