@@ -49,7 +49,8 @@ struct GateTests {
             }
             await impatient.with("X-Consistency", "stale").expect(503, "GET memories", by: nil)
             let after = await node.expect(200, "GET /cluster/v1/status", by: nil)
-            #expect(try #require(after["last_index"]) == before["last_index"])
+            let lastIndex = try #require(before["last_index"]?.integerValue)
+            #expect(after["last_index"]?.integerValue == lastIndex)
 
             await node.expect(200, "GET /livez", by: nil)
             let readiness = await node.expect(503, "GET /readyz?allow_busy=true", by: nil)

@@ -42,13 +42,14 @@ import Testing
 
     @Test func `a purge leaves the versions in namespaces that its key cannot write`() async {
         let id = await store("mark1")
-        for (namespace, mark) in [("b/y", "mark2"), ("b/y", "mark3"), ("a/x", "mark4")] {
+        for (namespace, mark) in [("b/mark9", "mark2"), ("b/mark9", "mark3"), ("a/x", "mark4")] {
             await send("PUT memories/\(id)", "{'namespace':'\(namespace)','title':'\(mark)','content':'\(mark)'}")
         }
         await send("POST archive", "{'ids':['\(id)']}", by: "ada")
         await send("DELETE archive", by: "ada")
-        expectSame(await marks("/api/v2/memories/\(id)/history"), ["2", "3"])
-        expectSame(await marks("/api/v2/audit"), ["2", "3"])
+        expectSame(await marks("/api/v2/memories/\(id)/history"), ["2", "3", "9"])
+        // The audit log names namespaces, but no texts.
+        expectSame(await marks("/api/v2/audit"), ["9"])
     }
 
     @Test func `an earlier text in the archive is not taken for the deleted memory`() async {

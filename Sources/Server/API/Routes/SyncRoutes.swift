@@ -37,7 +37,7 @@ enum SyncRoutes {
     private static func since(_ call: RouteCall) async throws -> APIResponse {
         let sinceText = try call.query.text("since")
         let limit = try call.query.unsigned("limit")
-        let _ = try call.query.text("peer")
+        _ = try call.query.text("peer")
         let since = sinceText.flatMap { WrittenTime($0, spaceMayBePlus: true)?.text }
         if since == nil, sinceText?.isEmpty == false {
             throw APIFailure.badRequest("invalid `since` parameter — expected RFC 3339 timestamp")

@@ -193,7 +193,7 @@ extension MemoryOperations {
                 "The rule '\(Validation.shortened(rule))' may match no user: only 'and' in lower case joins conditions."
             )
         }
-        // Every shard has confirmed its level for the first provider.
+        // The first provider has shown that every shard can store one.
         try await FleetCoordinator(self).requireSupportedShards(toleratesSilence: !service.keyRing().providers.isEmpty)
         guard provider.keySet == nil else { return }
         await authenticator.signingKeys.fetch(provider.issuer, on: .creation)?.value
