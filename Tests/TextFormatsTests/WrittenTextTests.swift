@@ -13,6 +13,7 @@ import struct RaftCore.SplitMix64
         #expect(WrittenText.utf8(plain) == plain)
         #expect(WrittenText.utf8([0xEF, 0xBB, 0xBF] + plain) == plain)
         #expect(WrittenText.utf8([]) == [])
+        #expect(WrittenText.utf8(plain + [0]) == plain + [0])
     }
 
     @Test(

@@ -10,8 +10,8 @@ public enum WrittenText {
 
     /// Returns UTF-8 without its byte-order mark, or nil for another encoding.
     public static func utf8(_ bytes: [UInt8]) -> [UInt8]? {
-        // UTF-16 without a mark can be valid UTF-8, but has null bytes.
-        guard let text = String(bytes: bytes, encoding: .utf8), strlen(text) == text.utf8.count else { return nil }
+        // UTF-16 without a mark can be valid UTF-8, but its first character then has a null byte.
+        guard !bytes.prefix(2).contains(0), let text = String(bytes: bytes, encoding: .utf8) else { return nil }
         return text.utf8.count == bytes.count ? bytes : Array(text.utf8)
     }
 
