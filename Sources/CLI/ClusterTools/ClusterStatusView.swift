@@ -53,8 +53,15 @@ public struct ClusterStatusView: Sendable {
         let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
         // The health of one cluster says nothing about a mixture.
         let verdict = (problem.isEmpty ? health : nil).map { "\n" + "\($0.state): \($0.summary)".escapedLine } ?? ""
-        let dials = results.compactMap(\.report).flatMap(\.failedDials).map { "\nWARNING: \($0.escapedLine)" }.joined()
-        return table.text + otherMembers + verdict + dials + sites + storage + model + tls + peers + keys + problem
+        return table.text + otherMembers + verdict + warnings + sites + storage + model + tls + peers + keys + problem
+    }
+
+    /// The problems that only one node knows: its failed dials, and why it waits for an upgrade.
+    private var warnings: String {
+        let reports = results.compactMap(\.report)
+        let waiting = reports.filter { $0.unreadiness == "upgrading" && $0.nodeID != health?.source.nodeID }
+        let reasons = waiting.map { "node \($0.nodeID): \(ReportedHealth([$0])?.summary ?? "")" }
+        return (reports.flatMap(\.failedDials) + reasons).map { "\nWARNING: \($0.escapedLine)" }.joined()
     }
 
     /// The disk usage and storage warnings of each node.

@@ -91,7 +91,7 @@ enum NodeChecks {
         if report.unreadiness == "upgrading" {
             return .problem(
                 .node, "the node serves nothing until its store is upgraded",
-                "start this release on every member; mneme cluster status shows what the node waits for")
+                "run mneme cluster status to see what it waits for")
         }
         if report.unreadiness == "catching_up" {
             return .warning(

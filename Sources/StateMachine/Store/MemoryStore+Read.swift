@@ -87,6 +87,15 @@ extension MemoryStore {
         return try read(with: try pool.borrow(after: writerLock.committedIndex), until: nil, body)
     }
 
+    /// Pins the current state for the reads that `readAtAnyLevel` allows.
+    /// - Returns: nil if that requires a commit or waiting for a connection, or if no further read can be pinned.
+    public func pinAtAnyLevelIfIdle() throws(StoreError) -> PinnedRead? {
+        guard writerLock.announceRead() == nil, let loan = try pool.borrowIdle(after: writerLock.committedIndex) else {
+            return nil
+        }
+        return try read(with: loan, until: nil) { (reader) throws(StoreError) in try reader.pin() }
+    }
+
     private func requireReadable() throws(StoreError) {
         guard isReadable() else {
             throw StoreError(

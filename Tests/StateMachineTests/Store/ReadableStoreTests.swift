@@ -139,7 +139,8 @@ import Testing
             _ = try reader.subscriptions(owner: nil)
             _ = try reader.usesLeases()
         }
-        let tables = try test.store.readAtAnyLevel { reader throws(StoreError) in try reader.tableDigests() }
+        let pinned = try #require(try test.store.pinAtAnyLevelIfIdle())
+        let tables = try pinned.read { reader throws(StoreError) in try reader.tableDigests() }
         #expect(tables.first { $0.table == "memories" }?.rows == 21)
         #expect(try test.store.problems() == [])
     }

@@ -126,11 +126,9 @@ final class NodeBackups: BackupSource {
 
     /// Pins the current state. Must run on the apply queue, so that no entry is applied between these steps.
     private func pin(for client: (any WaitingClient)?) throws(StoreError) -> BackupHandles? {
-        // `readIfIdle` fails while a write transaction is open, which is nearly always the case under steady writes.
+        // Pinning fails while a write transaction is open, which is nearly always the case under steady writes.
         if store.hasOpenTransaction { try store.endTransaction() }
-        guard case let reader?? = try store.readIfIdle({ reader throws(StoreError) in try reader.pin() }) else {
-            return nil
-        }
+        guard let reader = try store.pinAtAnyLevelIfIdle() else { return nil }
         return BackupHandles(
             applied: store.applied(), reader: reader,
             copy: try store.prepareSnapshot(isClean: true) { client?.hasLeft == true })

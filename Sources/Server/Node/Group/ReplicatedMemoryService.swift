@@ -162,7 +162,6 @@ final class ReplicatedMemoryService: MemoryService {
         _ consistency: Consistency, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
         try requireMembership()
-        try await waitUntilReadable(until: .now + .milliseconds(timeoutMilliseconds))
         switch consistency {
         case .stale(let ageMilliseconds):
             return try await stale(ageMillisecondsMax: ageMilliseconds, timeoutMilliseconds)
