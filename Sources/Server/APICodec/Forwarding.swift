@@ -20,7 +20,6 @@ extension MemoryOperations {
             guard waits else { return try await here(caller) }
             return try await withTurn(for: .body(bytes: request.body.count), caller, here)
         }
-        guard fleetView.isInFleet else { return try await inTurn(caller) }
         switch try await route(caller, isRead: isRead, request: { request.forwarded(isRead: isRead) }, here: inTurn) {
         case .here(let response): return response
         case .response(let response): return APIResponse(response, ticket: caller.ticket)
