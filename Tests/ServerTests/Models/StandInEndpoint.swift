@@ -77,8 +77,10 @@ final class StandInEndpoint: Sendable {
         requests.withLock {
             $0.append((inputs, request.headers["authorization"], request.path, request.headers["user-agent"]))
         }
-        // Cancellation ends the wait.
-        _ = try? await waitUntil("the stand-in responds again") { !self.behavior.withLock { $0.hangs } }
+        while self.behavior.withLock({ $0.hangs }) {
+            // Cancellation ends the wait.
+            do { try await Task.sleep(for: .milliseconds(5)) } catch { break }
+        }
         let behavior = self.behavior.withLock { $0 }
         let isBase64 = body?["encoding_format"] == "base64"
         if let fixed = behavior.fixed ?? behavior.fault(inputs) { return fixed }
