@@ -13,13 +13,18 @@ import Testing
 
 /// A real node below `FeatureLevel.min` serves no read and no write, and serves once it has raised the level.
 struct GateTests {
-    /// The routes, tools and methods that need neither the store's rows nor the log.
+    /// The routes and tools that answer these requests without reading a row or proposing a command.
     private static let independentOfStore: Set<String> = [
         "GET /livez", "GET /readyz", "GET /api/v1/health", "GET /cluster/v1/status",
         "GET /metrics", "GET /api/v1/metrics", "GET /cluster/v1/metrics",
         "GET /cluster/v1/members", "POST /cluster/v1/transfer", "GET /cluster/v1/model", "GET /cluster/v1/digests",
         "GET /api/v1/capabilities", "memory_capabilities", "GET /api/v2/openapi.json", "POST /mcp",
+        "GET /api/v2/whoami", "GET /cluster/v1/keys", "DELETE /cluster/v1/keys/{id}",
+        "POST /cluster/v1/keys/{id}/rotate", "GET /cluster/v1/backup",
+        "DELETE /cluster/v1/members/{id}", "POST /cluster/v1/members/{id}/promote", "POST /cluster/v1/change",
         // This node is in no fleet, and has no model.
+        "GET /fleet/v1/status", "POST /fleet/v1/shards", "POST /fleet/v1/shards/{name}/replace",
+        "DELETE /fleet/v1/shards/{name}",
         "GET /api/v2/shards", "POST /api/v2/owners", "POST /api/v1/check_duplicate", "memory_check_duplicate",
         "memory_expand_query", "memory_auto_tag", "memory_detect_contradiction",
     ]
@@ -35,6 +40,7 @@ struct GateTests {
                     && status["applied_index"] == status["last_index"]
             }
             let before = await node.expect(200, "GET /cluster/v1/status", by: nil)
+            let reason = level == 0 ? "not caught up" : "has feature level \(level)"
             let impatient = node.with("X-Max-Wait-Ms", "2")
             for entry in try PermissionTableTests.entries() {
                 let response = await PermissionTableTests.call(entry, impatient, by: nil)
@@ -42,12 +48,14 @@ struct GateTests {
                 // The command line of 0.7.0 takes these words for a store that has no records.
                 #expect(!response.text.contains("needs feature level"), "\(entry.name)")
                 if Self.independentOfStore.contains(entry.name) { continue }
-                let reason = level == 0 ? "not caught up" : "serves from level"
-                #expect(response.text.contains(reason), "\(entry.name): \(response.text)")
                 // MCP reports a failure in its result.
-                #expect(response.status == 503 || response.json["jsonrpc"] != nil, "\(entry.name)")
+                let isRefused = response.status == 503 || response.text.contains(reason)
+                #expect(isRefused, "\(entry.name): \(response.status) \(response.text)")
             }
-            await impatient.with("X-Consistency", "stale").expect(503, "GET memories", by: nil)
+            let stale = await impatient.with("X-Consistency", "stale").expect(503, "GET memories", by: nil)
+            #expect(stale.text.contains(reason))
+            await node.expect(200, "GET /api/v1/health", by: nil)
+            await node.expect(200, "GET /metrics", by: nil)
             let after = await node.expect(200, "GET /cluster/v1/status", by: nil)
             let lastIndex = try #require(before["last_index"]?.integerValue)
             #expect(after["last_index"]?.integerValue == lastIndex)

@@ -166,6 +166,7 @@ public final class MemoryOperations: Sendable {
         let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
         var context = ReadContext(client: caller.client, name: name, deadline: .now + wait)
         context.isSmall = isSmall
+        context.waitMillisecondsMax = caller.waitMillisecondsMax
         return context
     }
 

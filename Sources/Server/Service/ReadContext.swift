@@ -20,6 +20,8 @@ public struct ReadContext: Sendable {
     public var name: String
     /// The read is rejected if it has not started by this time. Nil waits indefinitely.
     public var deadline: ContinuousClock.Instant?
+    /// The longest that the client waits for a store that is not readable yet, if it has set a limit.
+    public var waitMillisecondsMax = Int.max
     /// Whether the job encodes already loaded rows into a response. That frees their memory, so it runs before all but
     /// tiny reads.
     public var isEncoding = false

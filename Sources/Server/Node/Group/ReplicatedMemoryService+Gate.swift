@@ -26,20 +26,20 @@ extension ReplicatedMemoryService {
     }
 
     /// Waits for the store as long as for an election, which is enough for a new cluster and for most upgrades.
-    func waitUntilReadable(until deadline: ContinuousClock.Instant?) async throws(ServiceError) {
-        if await wait(until: deadline, for: store.isReadable) { return }
+    func waitUntilReadable(milliseconds: Int) async throws(ServiceError) {
+        if await wait(milliseconds: milliseconds, for: store.isReadable) { return }
         guard node.status.leader != nil else { throw .unavailable(reason: noLeaderReason()) }
         throw .unavailable(reason: unfinishedUpgrade ?? "this node has not caught up with its cluster yet")
     }
 
     /// Waits until the command may be proposed. One above the cluster's feature level would stop every node.
     func waitUntilAllowed(
-        _ envelope: CommandEnvelope, until deadline: ContinuousClock.Instant?
+        _ envelope: CommandEnvelope, milliseconds: Int
     ) async throws(ServiceError) {
         if case .migrateRows = envelope.command { return }
-        try await waitUntilReadable(until: deadline)
+        try await waitUntilReadable(milliseconds: milliseconds)
         let level = envelope.featureLevel
-        if await wait(until: deadline, for: { store.featureLevel() >= level }) { return }
+        if await wait(milliseconds: milliseconds, for: { store.featureLevel() >= level }) { return }
         throw .unavailable(
             reason: "not all members of the cluster support feature level \(level) yet; nothing was written")
     }
@@ -62,10 +62,9 @@ extension ReplicatedMemoryService {
     }
 
     /// - Returns: False if the condition does not hold in time.
-    private func wait(until deadline: ContinuousClock.Instant?, for condition: () -> Bool) async -> Bool {
+    private func wait(milliseconds: Int, for condition: () -> Bool) async -> Bool {
         if condition() { return true }
-        let limit = ContinuousClock.now + .nanoseconds(Self.leaderWaitNanoseconds)
-        let giveUp = min(deadline ?? limit, limit)
+        let giveUp = ContinuousClock.now + min(.milliseconds(milliseconds), .nanoseconds(Self.leaderWaitNanoseconds))
         while !condition() {
             guard .now < giveUp, await Task.pause(for: .milliseconds(5)) else { return false }
         }

@@ -60,7 +60,7 @@ final class ReplicatedMemoryService: MemoryService {
         try requireMembership()
         if turn != nil, let stallError { throw stallError }
         let end = ContinuousClock.now + .milliseconds(timeoutMilliseconds)
-        try await waitUntilAllowed(envelope, until: end)
+        try await waitUntilAllowed(envelope, milliseconds: timeoutMilliseconds)
         var envelope = envelope
         if case .forget = envelope.command, let step = envelope.options?.step {
             envelope.options?.step?.bytesMax = reserve.forgetStepBytes(atMost: step.bytesMax)
@@ -248,7 +248,7 @@ final class ReplicatedMemoryService: MemoryService {
         _ readContext: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
-        try await waitUntilReadable(until: readContext.deadline)
+        try await waitUntilReadable(milliseconds: readContext.waitMillisecondsMax)
         let reach = readContext.reach == nil || shouldForceCommit() ? nil : readContext.reach
         if let reach, pinned == nil, MultiThreadedEventLoopGroup.currentEventLoop != nil {
             do {
@@ -283,7 +283,7 @@ final class ReplicatedMemoryService: MemoryService {
     }
 
     func similarTitles(_ query: SimilarTitlesQuery, _ readContext: ReadContext) async throws(ServiceError) -> [String] {
-        try await waitUntilReadable(until: readContext.deadline)
+        try await waitUntilReadable(milliseconds: readContext.waitMillisecondsMax)
         if let ids = store.similarTitles(query) { return ids }
         return try await schedule(readContext) { [store] in try store.loadSimilarTitles(query, until: $0) }
     }
