@@ -141,7 +141,8 @@ struct LaterFactTests {
         let body = #"{"content":"We deploy on Fridays"}"#
         let new = await fixture.send("POST", "/api/v2/remember", json: body).json
         let corrected = await fixture.send("POST", "/api/v2/memories/\(old)/correct", json: body).json
-        expectSame(corrected["id"], try #require(new["id"]))
+        let id = try #require(new["id"]?.stringValue)
+        #expect(corrected["id"] == .string(id))
         #expect(corrected["tags"] == ["ops"])
         #expect(corrected["metadata"]?["a"] == 1)
     }
