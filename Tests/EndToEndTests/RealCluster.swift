@@ -42,12 +42,15 @@ struct RealCluster {
         do { try directory.remove() } catch { Issue.record("cannot remove \(directory.path): \(error)") }
     }
 
-    /// Waits until each of these nodes knows a leader, for at most 30 s each.
+    /// Waits until each of these nodes knows a leader and has its feature level, for at most 30 s each.
     func untilServing(_ places: [Int]) async throws {
+        let read = ClientRequest(
+            method: "GET", target: "/cluster/v1/registers/serving", headers: [.init("X-Consistency", "stale")])
         for index in places {
-            try await waitUntil("node \(index + 1) knows a leader") {
+            try await waitUntil("node \(index + 1) serves") {
                 do {
-                    return try await client.status(of: index).leaderID != nil
+                    guard try await client.status(of: index).leaderID != nil else { return false }
+                    return try await client.sendOnce(read, to: index).response.status != 503
                 } catch {
                     return false
                 }
