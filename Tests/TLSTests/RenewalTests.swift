@@ -120,7 +120,7 @@ import Testing
         #expect(
             [watched.reloadIfChanged(), watched.reloadIfChanged(), watched.reloadIfChanged()] == [false, true, false])
         #expect(watched.problem == nil && watched.context.current.certificate?.commonName == "again")
-        #expect(watched.context.current.firstToExpire == authority.info)
+        #expect(watched.context.current.firstToExpire(at: Self.now) == authority.info)
     }
 
     @Test(

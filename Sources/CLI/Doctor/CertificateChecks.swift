@@ -15,16 +15,22 @@ enum CertificateChecks {
         let files = CertificateFiles(directory: directory)
         var found: [Finding] = []
         do throws(TLSError) {
-            found.append(validity(of: try CertificateInfo(file: files.authority), "ca.crt"))
+            // The file may also hold CAs that have been renewed or replaced.
+            let newest = try CertificateInfo.all(in: files.authority).max { $0.notAfter < $1.notAfter }
+            if let newest { found.append(validity(of: newest, "ca.crt")) }
             // A client does not need a certificate of its own.
             guard access(files.certificate, F_OK) == 0 || access(files.key, F_OK) == 0 else { return found }
             let own = try CertificateInfo(file: files.certificate)
             found.append(validity(of: own, "tls.crt"))
+            let context: TLSContext
             if let identity, own.validityProblem == nil, !own.nodes(in: nil).isEmpty {
-                _ = try TLSContext.node(files, number: identity.nodeID, cluster: identity.clusterName)
+                context = try TLSContext.node(files, number: identity.nodeID, cluster: identity.clusterName)
             } else {
-                _ = try TLSContext.client(
+                context = try TLSContext.client(
                     authorityFile: files.authority, certificateFile: files.certificate, keyFile: files.key)
+            }
+            if let first = context.firstToExpire(at: Int64(time(nil))), ![own, newest].contains(first) {
+                found.append(validity(of: first, "a CA certificate of tls.crt"))
             }
         } catch {
             found.append(

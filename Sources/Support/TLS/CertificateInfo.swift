@@ -23,6 +23,13 @@ public struct CertificateInfo: Hashable, Sendable {
         self.init(chain[0].pointer)
     }
 
+    /// Reads all certificates of a PEM file, which are at least one.
+    public static func all(in file: String) throws(TLSError) -> [CertificateInfo] {
+        let certificates = try PEMFile.certificates(file, role: "TLS cert")
+        defer { withExtendedLifetime(certificates) {} }
+        return certificates.map { CertificateInfo($0.pointer) }
+    }
+
     init(_ certificate: OpaquePointer) {
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         fingerprint = X509_digest(certificate, EVP_sha256(), &digest, nil) == 1 ? digest : []

@@ -28,7 +28,7 @@ extension TLSContext {
             )
         }
         for purpose in [X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT] {
-            let code = context.verify(SSL_CTX_get0_certificate(context.pointer), context.ownChain, for: purpose).code
+            let code = context.verify(SSL_CTX_get0_certificate(context.pointer), context.ownChain, for: purpose)
             guard code != X509_V_OK else { continue }
             let hint = code == X509_V_ERR_INVALID_PURPOSE ? "; a node needs both serverAuth and clientAuth" : ""
             throw .unusable(
@@ -40,13 +40,8 @@ extension TLSContext {
     /// The certificate that this side presents. Nil for a client without one.
     public var certificate: CertificateInfo? { SSL_CTX_get0_certificate(pointer).map { CertificateInfo($0) } }
 
-    /// The certificate that expires first in the chain from this side's own certificate to its CA.
-    public var firstToExpire: CertificateInfo? {
-        guard let own = SSL_CTX_get0_certificate(pointer) else { return nil }
-        return verify(own, ownChain, for: nil).chain.min { $0.notAfter < $1.notAfter } ?? certificate
-    }
-
-    private var ownChain: OpaquePointer? {
+    /// The certificates that this side sends after its own.
+    var ownChain: OpaquePointer? {
         var chain: OpaquePointer?
         SSL_CTX_ctrl(pointer, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain)
         return chain
@@ -54,30 +49,36 @@ extension TLSContext {
 
     /// Verifies a certificate against this context's trusted CAs.
     /// - Parameter purpose: The required key usage. Nil checks only the signatures, ignoring dates and usage.
-    /// - Returns: OpenSSL's result code, and as much of the chain as could be built.
-    func verify(
-        _ certificate: OpaquePointer?, _ intermediates: OpaquePointer?, for purpose: Int32?
-    ) -> (code: Int32, chain: [CertificateInfo]) {
-        let check = X509_STORE_CTX_new()
+    /// - Returns: OpenSSL's result code.
+    func verify(_ certificate: OpaquePointer?, _ intermediates: OpaquePointer?, for purpose: Int32?) -> Int32 {
+        let code = withVerification(of: certificate, intermediates) { check in
+            if let purpose {
+                X509_STORE_CTX_set_purpose(check, purpose)
+                // A handshake sets this automatically. Without it, keys and digests of any strength would be accepted.
+                X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SSL_CTX_get_security_level(pointer))
+            } else {
+                X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
+            }
+            let isGood = X509_verify_cert(check) == 1
+            return isGood ? X509_V_OK : max(X509_V_ERR_UNSPECIFIED, X509_STORE_CTX_get_error(check))
+        }
+        return code ?? X509_V_ERR_OUT_OF_MEM
+    }
+
+    /// Calls `body` with an `X509_STORE_CTX` that trusts this context's CAs. Returns nil if there is no memory for it.
+    func withVerification<Value>(
+        of certificate: OpaquePointer?, _ intermediates: OpaquePointer?, _ body: (OpaquePointer) -> Value
+    ) -> Value? {
+        guard let check = X509_STORE_CTX_new() else { return nil }
         defer {
             X509_STORE_CTX_free(check)
             ERR_clear_error()
         }
-        guard check != nil, X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(pointer), certificate, intermediates) == 1
-        else { return (X509_V_ERR_OUT_OF_MEM, []) }
-        X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_PARTIAL_CHAIN))
-        if let purpose {
-            X509_STORE_CTX_set_purpose(check, purpose)
-            // A handshake sets this automatically. Without it, keys and digests of any strength would be accepted.
-            X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SSL_CTX_get_security_level(pointer))
-        } else {
-            X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
+        guard X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(pointer), certificate, intermediates) == 1 else {
+            return nil
         }
-        let isGood = X509_verify_cert(check) == 1
-        let stack = X509_STORE_CTX_get0_chain(check)
-        let chain = (0..<max(0, OPENSSL_sk_num(stack))).compactMap { OpaquePointer(OPENSSL_sk_value(stack, $0)) }
-        let code = isGood ? X509_V_OK : max(X509_V_ERR_UNSPECIFIED, X509_STORE_CTX_get_error(check))
-        return (code, chain.map { CertificateInfo($0) })
+        X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_PARTIAL_CHAIN))
+        return body(check)
     }
 
     /// Describes an OpenSSL verification error code.

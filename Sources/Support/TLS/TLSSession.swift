@@ -172,7 +172,7 @@ final class TLSSession {
         context = newer
         guard newer.allowlist?.contains(shown.fingerprint) ?? true else { return false }
         return !isVerifiedByCA
-            || newer.verify(SSL_get0_peer_certificate(pointer), SSL_get_peer_cert_chain(pointer), for: nil).code
+            || newer.verify(SSL_get0_peer_certificate(pointer), SSL_get_peer_cert_chain(pointer), for: nil)
                 == X509_V_OK
     }
 

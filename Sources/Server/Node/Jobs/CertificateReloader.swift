@@ -86,6 +86,7 @@ final class CertificateReloader: Sendable {
                 remember(files, for: use)
                 logger.notice("reloaded TLS files for \(use): \(files.files.joined(separator: ", "))")
             }
+            for (use, files) in watched where hasRecovered(files, for: use) { remember(files, for: use) }
             let problems = problems
             for problem in problems where !logged.contains(problem) { logger.warning("\(problem)") }
             logged = problems
@@ -94,11 +95,18 @@ final class CertificateReloader: Sendable {
     }
 
     private func remember(_ files: ReloadingContext, for use: String) {
-        guard let own = files.context.current.certificate, let first = files.context.current.firstToExpire else {
-            return
-        }
+        let context = files.context.current
+        guard let own = context.certificate, let first = context.firstToExpire(at: Self.now) else { return }
         inUse.withLock { $0[use] = (own, first) }
     }
+
+    /// Whether an expired CA has a renewal in the same files that has become valid since.
+    private func hasRecovered(_ files: ReloadingContext, for use: String) -> Bool {
+        guard let first = inUse.withLock({ $0[use]?.firstToExpire }), first.notAfter < Self.now else { return false }
+        return files.context.current.hasValidDates(at: Self.now)
+    }
+
+    private static var now: Int64 { Int64(time(nil)) }
 
     private var problems: [String] {
         var found: Set<String> = []
