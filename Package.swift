@@ -38,7 +38,7 @@ let support: [Target] = [
     .target(name: "Retry", path: "Sources/Support/Retry"),
     .target(name: "JSON", path: "Sources/Support/JSON"),
     .target(name: "TextFormats", path: "Sources/Support/TextFormats"),
-    .target(name: "Posix", path: "Sources/Support/Posix"),
+    .target(name: "Posix", dependencies: ["MnemeThreads"], path: "Sources/Support/Posix"),
     .target(name: "MnemeCrypto", dependencies: ["COpenSSL", "JSON", "TextFormats"], path: "Sources/Support/Crypto"),
     .target(
         name: "BackupFormat", dependencies: ["JSON", "MnemeCrypto", "TextFormats"], path: "Sources/Support/BackupFormat"
@@ -51,11 +51,13 @@ let support: [Target] = [
         name: "HTTPServer",
         dependencies: ["CMnemeHTTPDate", "TextFormats", "TLS", logging, nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPServer"),
-    // These three have a prefix because they are compiled into the programs that use `MnemeClient`.
+    // These four have a prefix because they are compiled into the programs that use `MnemeClient`.
     .target(name: "CMnemeHTTPDate", path: "Sources/Support/CHTTPDate"),
+    .target(name: "MnemeThreads", path: "Sources/Support/Threads"),
     .target(name: "MnemeTLSInterface", dependencies: [nioCore], path: "Sources/Support/TLSInterface"),
     .target(
-        name: "MnemeHTTPClient", dependencies: ["CMnemeHTTPDate", "MnemeTLSInterface", nioCore, nioHTTP, nioPosix],
+        name: "MnemeHTTPClient",
+        dependencies: ["CMnemeHTTPDate", "MnemeThreads", "MnemeTLSInterface", nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPClient"),
     .target(
         name: "LegacySync", dependencies: ["MnemeHTTPClient", "MnemeTLSInterface", "TextFormats", nioCore],
@@ -114,7 +116,9 @@ let client: [Target] = [
 /// One running node: its interfaces, operations and background jobs.
 let server: [Target] = [
     .target(name: "RaftAdapter", dependencies: ["Raft", "MnemeStore"], path: "Sources/Server/RaftAdapter"),
-    .target(name: "Service", dependencies: ["RaftCore", "Retry", "MnemeStore"], path: "Sources/Server/Service"),
+    .target(
+        name: "Service", dependencies: ["MnemeThreads", "RaftCore", "Retry", "MnemeStore"],
+        path: "Sources/Server/Service"),
     .target(name: "Gossip", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Gossip"),
     .target(
         name: "Operations",
@@ -155,7 +159,7 @@ let server: [Target] = [
         dependencies: [
             "API", "BackupFormat", "CAffinity", "Embedding", "Federation", "Fleet", "Gossip", "HTTPServer", "JSON",
             "MnemeHTTPClient", "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Retry", "Service",
-            "MnemeStore",
+            "MnemeStore", "MnemeThreads",
             "TextFormats", "TLS", "Version", "WebConsole", "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
@@ -211,8 +215,8 @@ let commandLine: [Target] = [
         name: "MCPRelay",
         dependencies: [
             "Client", "ClusterTools", "Import", "JSON", "MCP", "Mining", "MnemeCrypto", "MnemeHTTPClient",
-            "Operations", "PersonalNode", "Posix", "Projects", "Retry", "StoreAccess", "TextFormats", "Version",
-            nioPosix,
+            "MnemeThreads", "Operations", "PersonalNode", "Posix", "Projects", "Retry", "StoreAccess", "TextFormats",
+            "Version", nioPosix,
         ], path: "Sources/CLI/MCPRelay"),
     .target(
         name: "LegacyCLI",
@@ -242,7 +246,8 @@ let commandLine: [Target] = [
             logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants, linkerSettings: allocator),
     .target(
-        name: "SharedIndex", dependencies: ["Client", "ClusterTools", "CPostgres", "JSON", "TextFormats"],
+        name: "SharedIndex",
+        dependencies: ["Client", "ClusterTools", "CPostgres", "JSON", "MnemeThreads", "TextFormats"],
         path: "Sources/CLI/SharedIndex"),
     .executableTarget(
         name: "mneme-index",
@@ -406,7 +411,9 @@ let tests: [Target] = [
     .testTarget(name: "MnemeCryptoTests", dependencies: ["JSON", "MnemeCrypto", "TextFormats"]),
     .testTarget(
         name: "MnemeHTTPClientTests",
-        dependencies: ["Client", "MnemeHTTPClient", "RaftCore", "TestSupport", nioCore, nioEmbedded, nioPosix]),
+        dependencies: [
+            "Client", "MnemeHTTPClient", "MnemeThreads", "RaftCore", "TestSupport", nioCore, nioEmbedded, nioPosix,
+        ]),
     .testTarget(
         name: "ModelHubTests",
         dependencies: [
@@ -429,7 +436,7 @@ let tests: [Target] = [
             "API", "CAffinity", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON",
             "MnemeHTTPClient",
             "Operations", "Posix", "Raft", "RaftAdapter", "RaftTCP", "Randomness", "Server", "Service", "StateMachine",
-            "MnemeStore",
+            "MnemeStore", "MnemeThreads",
             "TestFiles", "TestSupport", "Version", logging,
         ]),
     .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),

@@ -1,5 +1,6 @@
-import Dispatch
+import Foundation
 import MnemeHTTPClient
+import MnemeThreads
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -42,6 +43,22 @@ import Testing
         try await Task.sleep(for: .milliseconds(50))
         #expect(try await resolver.addresses(of: "slow", on: loop, within: .seconds(30)).get().count == 1)
         #expect(names.asked.withLock { $0 } == ["slow"])
+    }
+
+    @Test func `a thread that cannot start fails only that lookup`() async throws {
+        let isAtLimit = Mutex(true)
+        let resolver = NameResolver { [names] in
+            try names.lookUp($0)
+        } startThread: { (name, body) throws(ThreadStartError) in
+            if isAtLimit.withLock({ $0 }) { throw ThreadStartError(name: name, errorNumber: EAGAIN) }
+            try SystemThread.start(name, body)
+        }
+        let failure = await #expect(throws: NameResolver.Failure.self) {
+            try await resolver.addresses(of: "quick", on: loop, within: .seconds(30)).get()
+        }
+        #expect(failure?.description.hasPrefix("cannot look up 'quick': cannot start the thread") == true)
+        isAtLimit.withLock { $0 = false }
+        #expect(try await resolver.addresses(of: "quick", on: loop, within: .seconds(30)).get().count == 1)
     }
 
     @Test func `the time for connecting begins after the lookup`() async throws {

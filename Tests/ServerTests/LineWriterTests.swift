@@ -1,4 +1,6 @@
 import Foundation
+import MnemeThreads
+import Synchronization
 import Testing
 
 @testable import Server
@@ -22,5 +24,21 @@ import Testing
         #expect(written == written.sorted())
         #expect(reported == Int(writer.droppedLines))
         #expect(written.count + reported == 2_000)
+    }
+
+    @Test func `lines are kept until the thread can start`() throws {
+        let pipe = Pipe()
+        let isAtLimit = Mutex(true)
+        let writer = LineWriter(descriptor: pipe.fileHandleForWriting.fileDescriptor) {
+            (name, body) throws(ThreadStartError) in
+            if isAtLimit.withLock({ $0 }) { throw ThreadStartError(name: name, errorNumber: EAGAIN) }
+            try SystemThread.start(name, body)
+        }
+        writer.write("first\n")
+        isAtLimit.withLock { $0 = false }
+        writer.write("second\n")
+        writer.drain(until: .now() + 30)
+        try pipe.fileHandleForWriting.close()
+        #expect(try pipe.fileHandleForReading.readToEnd() == Data("first\nsecond\n".utf8))
     }
 }

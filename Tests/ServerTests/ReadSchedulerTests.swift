@@ -1,5 +1,6 @@
-import Dispatch
+import Foundation
 import MnemeStore
+import MnemeThreads
 import Synchronization
 import Testing
 
@@ -33,10 +34,27 @@ import Testing
         }
     }
 
+    @Test func `a thread that cannot start is an error, and the others end`() async {
+        let starts = Mutex(0)
+        let running = DispatchGroup()
+        #expect(throws: ThreadStartError.self) {
+            _ = try ReadScheduler(threads: 3) { (name, body) throws(ThreadStartError) in
+                starts.withLock { $0 += 1 }
+                if starts.withLock({ $0 }) == 3 { throw ThreadStartError(name: name, errorNumber: EAGAIN) }
+                running.enter()
+                try SystemThread.start(name) {
+                    body()
+                    running.leave()
+                }
+            }
+        }
+        await withCheckedContinuation { done in running.notify(queue: .global()) { done.resume() } }
+    }
+
     @Test(arguments: [(1, 3), (7, 7), (96, 16)])
     func `as many reads run at once as the node has cores, within limits`(cores: Int, count: Int) async throws {
         #expect(ReadScheduler.threadCount(forCores: cores) == count)
-        let scheduler = ReadScheduler(threads: count)
+        let scheduler = try ReadScheduler(threads: count)
         let arrivals = DispatchGroup()
         for _ in 0..<count { arrivals.enter() }
         let reads = (1...UInt64(count)).map { number in
@@ -56,7 +74,7 @@ import Testing
         var options = StoreOptions()
         options.readConnections = threads + 2
         let service = try LocalService(options: options)
-        let scheduler = ReadScheduler(threads: threads)
+        let scheduler = try ReadScheduler(threads: threads)
         let clients = (1...20).map(FakeClient.init)
         let reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
@@ -72,7 +90,8 @@ import Testing
     }
 
     @Test func `a read runs inline only after a cheap one, and is interrupted if it turns out long`() async throws {
-        let (service, scheduler) = (try LocalService(), ReadScheduler())
+        let service = try LocalService()
+        let scheduler = try ReadScheduler()
         let context = ReadContext(client: FakeClient(1))
         #expect(try scheduler.runInline(context) { _ in 7 } == nil)
         var hasBegun = false
@@ -100,7 +119,9 @@ import Testing
     }
 
     @Test func `a read that waits past its deadline is refused, and stop ends running reads`() async throws {
-        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...8).map(FakeClient.init))
+        let service = try LocalService()
+        let scheduler = try ReadScheduler()
+        let clients = (1...8).map(FakeClient.init)
         var reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
         let impatient = FakeClient(20)

@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import JSON
 import MCP
+import MnemeThreads
 import PersonalNode
 import Posix
 import Projects
@@ -64,7 +65,14 @@ public actor Relay {
     }
 
     /// Serves the session until the input has ended and every request has been replied to.
-    public func run() async {
+    public func run() async throws(ThreadStartError) {
+        try streams.exitWhenClosed()
+        let backlog = Backlog()
+        try SystemThread.start("mneme-input") { [streams, link] in
+            streams.readLines { self.add($0, to: backlog) }
+            backlog.finish()
+            Task { await link.inputEnded() }
+        }
         if let path = legacyDatabase {
             importing = Task.detached { [destination, options] in
                 await LegacyImport(path: path, destination: destination, options: options).outcome()
@@ -76,12 +84,6 @@ public actor Relay {
             do { _ = try await keepAlive.call("ping", [:]) } catch {
                 if !Task.isCancelled { Console.error(block: "mneme: \(error)") }
             }
-        }
-        let backlog = Backlog()
-        Thread.detachNewThread { [streams, link] in
-            streams.readLines { self.add($0, to: backlog) }
-            backlog.finish()
-            Task { await link.inputEnded() }
         }
         await backlog.drain { await self.handle($0) }
         firstPing.cancel()

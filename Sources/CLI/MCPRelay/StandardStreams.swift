@@ -1,5 +1,6 @@
 import ClusterTools
 import Foundation
+import MnemeThreads
 import Posix
 
 /// Splits a byte stream into lines, buffering at most `bytesMax` bytes of any line.
@@ -46,9 +47,12 @@ struct StandardStreams: Sendable {
     init() {
         output = fcntl(1, F_DUPFD_CLOEXEC, 3)
         dup2(2, 1)
-        Thread.detachNewThread { [output] in
-            // With no events requested, `poll` returns only when the reader has closed its end. The client is then
-            // gone, so exit.
+    }
+
+    /// Makes the process exit when the client closes the output.
+    func exitWhenClosed() throws(ThreadStartError) {
+        try SystemThread.start("mneme-hangup") { [output] in
+            // With no events requested, `poll` returns only when the reader has closed its end.
             Descriptor.wait(on: output, for: 0)
             _exit(0)
         }

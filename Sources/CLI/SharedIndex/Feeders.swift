@@ -16,7 +16,7 @@ package struct Feeders: Sendable {
     /// Runs until a feeder meets an error that retrying cannot cure.
     package func run() async throws {
         let vectorIndexer = VectorIndexer(address: address, monitors: monitors)
-        vectorIndexer.start()
+        try vectorIndexer.start()
         let (fleets, reports) = AsyncThrowingStream.makeStream(of: FeedPage.Fleet.self)
         func start(_ feed: Feed, name: String?, monitor: IndexMonitor) -> Task<Void, Never> {
             let feeder = SourceFeeder(

@@ -1,4 +1,5 @@
 import Foundation
+import MnemeThreads
 
 /// Adds vectors to the HNSW indexes, on a thread and a connection of its own.
 ///
@@ -22,8 +23,8 @@ struct VectorIndexer: Sendable {
         self.monitors = monitors
     }
 
-    func start() {
-        Thread.detachNewThread {
+    func start() throws(ThreadStartError) {
+        try SystemThread.start("mneme-vectors") {
             while true {
                 do throws(IndexError) { try work() } catch { monitor.failed(error, topic: .vectorIndex) }
                 idle()

@@ -29,7 +29,7 @@ struct NodeRuntime {
     /// their loop, which saves each request two changes of thread.
     private let raftLoops: MultiThreadedEventLoopGroup?
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let readers = ReadScheduler(threads: readThreadCount)
+    let readers: ReadScheduler
     let leaders = LeaderMonitor()
     let leaseTimer = LeaseTimer()
     /// Signalled after a commit, a change of leader, members, models or data files, and at least every
@@ -58,6 +58,7 @@ struct NodeRuntime {
         self.reranking = reranking
         self.certificates = certificates
         self.logger = logger
+        readers = try ReadScheduler(threads: Self.readThreadCount)
         gossip = Self.makeGossipDriver(
             configuration, disk: directory.logDisk, loop: clientLoops.next(), logger: logger)
         for warning in directory.movedPeers.warnings { logger.warning("\(warning)") }

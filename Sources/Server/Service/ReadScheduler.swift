@@ -1,5 +1,6 @@
 import Foundation
 import MnemeStore
+import MnemeThreads
 
 /// The thread pool for store reads, scheduled so that one client's expensive read does not block other clients.
 ///
@@ -38,33 +39,42 @@ public final class ReadScheduler: @unchecked Sendable {
     }
 
     /// Starts the threads, which run until `stop` is called.
-    public init(threads: Int = threadCounts.lowerBound) {
+    public convenience init(threads: Int = threadCounts.lowerBound) throws(ThreadStartError) {
+        try self.init(threads: threads, startThread: SystemThread.start)
+    }
+
+    package init(threads: Int, startThread: SystemThread.Start) throws(ThreadStartError) {
         queue = Queue(longSlots: threads - 1)
         for _ in 0..<threads {
             running.enter()
-            Thread.detachNewThread { [self] in
-                Self.prepareThread()
-                while let entry = next() { run(entry) }
+            do throws(ThreadStartError) { try startThread("mneme-read") { self.work() } } catch {
                 running.leave()
+                beginStopping()
+                throw error
             }
         }
     }
 
-    private static func prepareThread() {
-        Thread.current.name = "mneme-read"
+    private func work() {
         // On Linux this lowers the priority of this thread only, so that Raft and the event loop get a core first. A
         // failure is harmless: they just wait slightly longer.
         _ = nice(5)
+        while let entry = next() { run(entry) }
+        running.leave()
     }
 
     /// Rejects queued reads, interrupts running reads, and returns once all threads have exited.
     public func stop() async {
+        beginStopping()
+        await withCheckedContinuation { done in running.notify(queue: .global()) { done.resume() } }
+    }
+
+    private func beginStopping() {
         condition.withLock {
             isStopping = true
             for job in queue.remove(where: { _ in true }) { job.refuse(Self.stopping) }
             condition.broadcast()
         }
-        await withCheckedContinuation { done in running.notify(queue: .global()) { done.resume() } }
     }
 
     /// Runs `read` on a pool thread, and runs it again if it was preempted.

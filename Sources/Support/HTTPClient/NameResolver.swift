@@ -1,4 +1,5 @@
 import Foundation
+import MnemeThreads
 import NIOCore
 import Synchronization
 
@@ -26,9 +27,13 @@ package final class NameResolver: Sendable {
     private static let unclaimedLifetime = TimeAmount.seconds(30)
 
     private let lookup: Lookup
+    private let startThread: SystemThread.Start
     private let state = Mutex(State())
 
-    package init(lookup: @escaping Lookup) { self.lookup = lookup }
+    package init(lookup: @escaping Lookup, startThread: @escaping SystemThread.Start = SystemThread.start) {
+        self.lookup = lookup
+        self.startThread = startThread
+    }
 
     /// Returns the addresses of a name. The lookup goes on after the timeout, and a later call can use its result.
     /// - Parameter runningMax: With this many lookups running, no further one begins. Callers whose names come from
@@ -46,7 +51,9 @@ package final class NameResolver: Sendable {
                     let text = "cannot look up '\(host)' while the lookups of \(state.running.count) other names hang"
                     return (0, .failure(Failure(description: text)))
                 }
-                Thread.detachNewThread { self.run(host) }
+                do { try startThread("mneme-lookup") { self.run(host) } } catch {
+                    return (0, .failure(Failure(description: "cannot look up '\(host)': \(error)")))
+                }
             }
             state.waiterCount += 1
             state.running[host, default: [:]][state.waiterCount] = promise

@@ -1,4 +1,5 @@
 import Foundation
+import MnemeThreads
 import Synchronization
 
 /// How a child process ended.
@@ -53,7 +54,12 @@ public final class ChildProcess: Sendable {
             if let output { posix_spawn_file_actions_adddup2(&actions, output, 1) }
         }
         // The thread retains this object until the child is reaped, so no zombie remains and the exit status is kept.
-        Thread.detachNewThread { self.reap() }
+        do { try SystemThread.start("mneme-child", { self.reap() }) } catch {
+            // Nobody would notice the child's exit.
+            kill(-processID, SIGKILL)
+            reap()
+            throw ToolError("start \(executable)", errno: error.errorNumber)
+        }
     }
 
     /// The exit status, once the child has ended and been reaped.

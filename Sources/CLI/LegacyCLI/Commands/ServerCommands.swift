@@ -24,7 +24,7 @@ enum ServerCommands {
         let store = try await call.store(as: "mcp")
         var options = store.options
         options.agentID = call.namedAgent
-        await Relay(
+        try await Relay(
             capabilities: offer, destination: store.node.map { .personal($0) } ?? .cluster(store.endpoints),
             options: options,
             legacyDatabase: call.usesDatabase ? nil : call.databasePath,

@@ -58,7 +58,7 @@ struct MCPCommand: ParsableCommand {
                 legacyDatabase: legacy.database(flag: db),
                 model: profile == .agent ? nil : legacy.languageModel(for: offer.tier), store: client.store,
                 changeOfStore: { [store = client.store] in try store.changeOfDefault() })
-            await relay.run()
+            try await relay.run()
         }
 
         func destination() throws -> Destination {

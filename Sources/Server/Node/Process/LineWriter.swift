@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import MnemeThreads
 import Posix
 import Synchronization
 
@@ -14,27 +15,32 @@ final class LineWriter: TextOutputStream, Sendable {
         var waitingBytes = 0
         var droppedLines: UInt64 = 0
         var reportedLines: UInt64 = 0
+        var hasThread = false
     }
 
     private let descriptor: Int32
     private let waitingBytesMax: Int
+    private let startThread: SystemThread.Start
     private let state = Mutex(State())
     private let work = DispatchSemaphore(value: 0)
     private let unwritten = DispatchGroup()
 
     /// The writer and its thread live as long as the process.
-    init(descriptor: Int32, waitingBytesMax: Int = 1 << 20) {
+    init(
+        descriptor: Int32, waitingBytesMax: Int = 1 << 20,
+        startThread: @escaping SystemThread.Start = SystemThread.start
+    ) {
         self.descriptor = descriptor
         self.waitingBytesMax = waitingBytesMax
-        let thread = Thread { self.run() }
-        thread.name = "mneme-output"
-        thread.start()
+        self.startThread = startThread
+        ensureThread()
     }
 
     var droppedLines: UInt64 { state.withLock { $0.droppedLines } }
 
     /// - Parameter line: The text, including its trailing newline.
     func write(_ line: String) {
+        ensureThread()
         state.withLock { state in
             guard state.waitingBytes + line.utf8.count <= waitingBytesMax else {
                 state.droppedLines += 1
@@ -49,7 +55,19 @@ final class LineWriter: TextOutputStream, Sendable {
     }
 
     /// Blocks until all queued lines are written or the deadline passes.
-    func drain(until deadline: DispatchTime) { _ = unwritten.wait(timeout: deadline) }
+    func drain(until deadline: DispatchTime) {
+        ensureThread()
+        _ = unwritten.wait(timeout: deadline)
+    }
+
+    private func ensureThread() {
+        state.withLock { state in
+            guard !state.hasThread else { return }
+            // There is nowhere to report a failure. The lines stay in the buffer, and the next call tries again.
+            do { try startThread("mneme-output") { self.run() } } catch { return }
+            state.hasThread = true
+        }
+    }
 
     private func run() {
         while true {

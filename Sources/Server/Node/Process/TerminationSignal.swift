@@ -1,4 +1,5 @@
 import Foundation
+import MnemeThreads
 import Synchronization
 
 /// Handles SIGINT and SIGTERM for the whole lifetime of a node.
@@ -23,19 +24,19 @@ public enum TerminationSignal {
     }
 
     /// Makes either signal finish the returned stream, so that the node can shut down gracefully. Call it only once.
-    static func stream() -> AsyncStream<Void> {
+    static func stream() throws(ThreadStartError) -> AsyncStream<Void> {
         // Initialise both here, not lazily in the handler, where only their use is safe (signal-safety(7)).
         hasArrived.store(false, ordering: .sequentiallyConsistent)
         _ = sem_trywait(arrived)
-        install { _ in
-            TerminationSignal.hasArrived.store(true, ordering: .sequentiallyConsistent)
-            sem_post(TerminationSignal.arrived)
-        }
         let (stream, continuation) = AsyncStream.makeStream(of: Void.self)
-        Thread.detachNewThread {
+        try SystemThread.start("mneme-signals") {
             unblock()
             while sem_wait(arrived) != 0 {}
             continuation.finish()
+        }
+        install { _ in
+            TerminationSignal.hasArrived.store(true, ordering: .sequentiallyConsistent)
+            sem_post(TerminationSignal.arrived)
         }
         return stream
     }
