@@ -52,6 +52,7 @@ SCRIPTS = {
     "gossip": ("push", 'python3 Tests/Integration/Fleet/sites.py "$MNEME_EXECUTABLE" gossip'),
     "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
     "operations": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/operations.py'),
+    "silent-endpoints": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/silent_endpoints.py'),
     "large-lists": ("push", 'python3 Tests/Integration/Load/large_lists.py "$MNEME_EXECUTABLE"'),
     "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (

@@ -78,6 +78,9 @@ public struct ProjectResolver: Sendable {
         registry = ProjectRegistry(store: StoreClient(endpoints: destination.endpoints, options: options, node: node))
     }
 
+    /// The client of the resolver's requests, which knows the endpoint that has last responded.
+    package var client: StoreClient { registry.store }
+
     /// Opens the connection in advance, which a hook does while it waits for Git.
     public func connect() async throws { _ = try await registry.request("/livez") }
 

@@ -48,14 +48,10 @@ package actor NodeLink {
     private var preferred = 0
     private var isReached = false
     private var hasFailed = false
-    private var waitsForRestarts: Bool
+    /// If false, a call fails as soon as every node has refused the connection or the key.
+    private var waitsForRestarts = true
 
-    /// - Parameter waitsForRestarts: If false, a call fails as soon as every node has refused the connection or the key.
-    package init(
-        _ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities,
-        waitsForRestarts: Bool = true
-    ) {
-        self.waitsForRestarts = waitsForRestarts
+    package init(_ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities) {
         self.destination = destination
         self.options = options
         var query = QueryString()

@@ -241,8 +241,9 @@ package struct StoreClient: Sendable {
         throw Self.failure(response.status, text, at: answer.endpoint)
     }
 
-    package func answer(to request: ClientRequest) async throws -> MemoryClient.Answer {
-        do { return try await client.send(request) } catch {
+    /// - Parameter first: The index of the endpoint to try first, or nil for the one that has last responded.
+    package func answer(to request: ClientRequest, first: Int? = nil) async throws -> MemoryClient.Answer {
+        do { return try await client.send(request, first: first) } catch {
             guard let node, !Task.isCancelled, !error.isFullDisk else { throw error }
             try await node.ensureRunning(until: .now + Self.startTimeout)
             return try await client.send(request)

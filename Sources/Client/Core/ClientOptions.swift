@@ -47,6 +47,9 @@ public struct ClientOptions: Hashable, Sendable {
     package var shard: String?
     /// How much longer than other requests an erasure may take to search for derived memories.
     package var erasureScanMilliseconds: Int64 = 0
+    /// The time after which the program gives up by itself. Calls divide it among the endpoints, if it is less than
+    /// their timeout.
+    package var budgetMilliseconds = Int64.max
 
     /// Creates options. `apiKey` defaults to `environmentKey`, and surrounding whitespace is removed from it.
     public init(

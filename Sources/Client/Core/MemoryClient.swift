@@ -120,9 +120,10 @@ public actor MemoryClient {
     }
 
     /// The hedge delay: how long to wait for one endpoint before also trying the next. It is chosen so that all
-    /// endpoints are tried within the first half of the call timeout.
+    /// endpoints are tried within the first half of the available time.
     nonisolated var hedgeMilliseconds: Int64 {
-        max(1, min(Self.hedgeMillisecondsMax, options.callTimeoutMilliseconds / Int64(2 * endpoints.count)))
+        let available = min(options.callTimeoutMilliseconds, options.budgetMilliseconds)
+        return max(1, min(Self.hedgeMillisecondsMax, available / Int64(2 * endpoints.count)))
     }
 
     /// Sends a request to `endpoints[index]` without failover, and returns the response whatever its status.

@@ -3,6 +3,7 @@ import JSON
 import MCP
 import Mining
 import Operations
+import Posix
 import StoreAccess
 
 /// Fetches the memories that a hook adds to a conversation, with the tools of the `agent` profile.
@@ -14,16 +15,17 @@ public struct HookContext: Sendable {
     private static let promptBudgetTokens = 500
     private static let promptMemoriesMax = 5
 
-    private let link: NodeLink
+    private let store: StoreClient
     private let agentID: String?
+    private let project: String
     private let session: HookSession
 
-    public init(_ destination: Destination, options: ClientOptions, project: String, session: HookSession) {
-        var capabilities = ServerCapabilities()
-        capabilities.profile = .agent
-        capabilities.project = project
-        link = NodeLink(destination, options: options, capabilities: capabilities, waitsForRestarts: false)
-        agentID = AgentIdentity(named: options.agentID).agentID
+    /// - Parameter store: A client without an agent id. Unlike a `NodeLink`, it keeps waiting for a slow node while it
+    ///   tries the next, so neither a silent node nor a slow recall uses up the hook's time.
+    package init(_ store: StoreClient, agentID: String?, project: String, session: HookSession) {
+        self.store = store
+        self.agentID = AgentIdentity(named: agentID).agentID
+        self.project = project
         self.session = session
     }
 
@@ -48,10 +50,37 @@ public struct HookContext: Sendable {
 
     private func text(of tool: String, _ arguments: JSONValue) async throws -> String {
         let call: JSONValue = ["arguments": arguments.adding("hook", true), "name": .string(tool)]
-        let result = try await link.call("tools/call", call, as: agentID)
+        let reply = try await JSONValue.parse(response(to: call).bodyBytes)
+        guard let result = reply["result"] else {
+            throw CallFailure(reply["error"]?["message"]?.stringValue ?? reply.text)
+        }
         let text = result.toolText ?? result.text
         guard result["isError"] != true else { throw CallFailure(text) }
         return text
+    }
+
+    private func response(to call: JSONValue) async throws -> HTTPResponse {
+        var query = QueryString()
+        query.add("profile", ServerCapabilities.Profile.agent.rawValue)
+        query.add("namespace", project)
+        query.add("utc_offset_minutes", SystemText.utcOffsetMinutes())
+        var request = ClientRequest(
+            method: "POST", target: MCPHandler.path + query.text, body: RPCMessage.encoded(id: 0, "tools/call", call),
+            idempotencyKey: IdempotencyKey.random())
+        if let agentID { request.headers.append(.init("X-Agent-Id", agentID)) }
+        var answer = try await store.answer(to: request)
+        // A node that cannot serve a tool says so with the status 200, after which the client does not try the next.
+        for _ in store.endpoints.dropFirst()
+        where answer.response.header(MCPHeaders.outcome) == MCPHeaders.Outcome.unavailable.rawValue {
+            let next = store.endpoints.firstIndex(of: answer.endpoint).map { $0 + 1 }
+            answer = try await store.answer(to: request, first: next)
+        }
+        let response = answer.response
+        guard response.header(MCPHeaders.outcome) != nil else {
+            throw ClientError.refused(
+                endpoint: answer.endpoint, status: response.status, message: ErrorText.message(of: response))
+        }
+        return response
     }
 
     private func addition(_ result: String, _ selection: String) -> Addition {

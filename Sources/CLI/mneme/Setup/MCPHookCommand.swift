@@ -33,8 +33,10 @@ extension MCPCommand {
         /// Tells the user that a conversation starts without memories. It is set while such a start waits for the store.
         private static let reportFailure = Mutex<(@Sendable (String) -> Void)?>(nil)
 
+        private var seconds: Double { min(max(0, timeout), 3_600) }
+
         func run() async {
-            DispatchQueue.global().asyncAfter(deadline: .now() + min(max(0, timeout), 3_600)) { [timeout] in
+            DispatchQueue.global().asyncAfter(deadline: .now() + seconds) { [timeout] in
                 Console.error("mneme: the hook gave up after \(timeout) s; if this recurs, run: mneme doctor")
                 Self.reportFailure.withLock { $0.take() }?("the store did not answer within \(timeout) s")
                 _exit(ExitStatus.success)
@@ -90,13 +92,15 @@ extension MCPCommand {
                 }
                 Self.reportFailure.withLock { $0 = report }
             }
-            let (project, notice) = try await project(of: server, isStart: isStart)
+            var options = server.client.options(agentID: nil)
+            options.budgetMilliseconds = Int64(seconds * 1_000)
+            // All requests share the resolver's client, so that only the first waits for a silent endpoint.
+            let resolver = ProjectResolver(try server.destination(), options: options, store: server.client.store)
+            let (project, notice) = try await project(of: server, by: resolver, isStart: isStart)
             let id = isSubagent ? nil : event["session_id"]?.stringValue
             let session = HookSession(id, of: client, in: PersonalCommand.node.directory)
             let agent = server.agentId ?? ProcessInfo.processInfo.environment["AI_MEMORY_AGENT_ID"]
-            let context = HookContext(
-                try server.destination(), options: server.client.options(agentID: agent), project: project,
-                session: session)
+            let context = HookContext(resolver.client, agentID: agent, project: project, session: session)
             let added =
                 try await action == .list
                 ? context.atStart(isResumed: event["source"] == "resume") : context.forPrompt(event.string("prompt"))
@@ -106,11 +110,11 @@ extension MCPCommand {
         }
 
         /// Returns the namespace and, at the start of a conversation, what the user should know about it.
-        private func project(of server: Serve, isStart: Bool) async throws -> (namespace: String, notice: String?) {
+        private func project(
+            of server: Serve, by resolver: ProjectResolver, isStart: Bool
+        ) async throws -> (namespace: String, notice: String?) {
             if let namespace = server.namespace { return (namespace, nil) }
             async let described = Checkout()
-            let resolver = ProjectResolver(
-                try server.destination(), options: server.client.options(agentID: nil), store: server.client.store)
             try await resolver.connect()
             let checkout = await described
             let project = try await resolver.project(of: checkout, to: .read)
