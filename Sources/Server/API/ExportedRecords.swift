@@ -22,6 +22,9 @@ extension RecordFields {
         guard let created = try time("created_at"), let updated = try time("updated_at") else {
             throw failure("created_at", "and updated_at are required")
         }
+        if let problem = try CombiningMarks.problem(inText: text("text") ?? "", named: "the text of a record") {
+            throw .badRequest(problem)
+        }
         var valueBytes = 0
         let (space, key) = try name()
         let content = try content(&valueBytes, jsonName: "json")

@@ -41,7 +41,25 @@ public struct MemoryAPI: Sendable {
     }
 
     /// Authenticates the request, dispatches it to its route, and records a trace if one was requested.
-    public func respond(to received: APIRequest) async -> APIResponse {
+    public func respond(to request: APIRequest) async -> APIResponse {
+        var response: APIResponse
+        if let problem = request.marksProblem {
+            response = unrouted(APIFailure.badRequest(problem).response)
+        } else {
+            response = await respondWithTrace(to: request)
+        }
+        if let shard = operations.fleetView.shardName, response.headers[ShardEnvelope.shardHeader] == nil {
+            response.add(ShardEnvelope.shardHeader, shard)
+        }
+        response.add("vary", "origin, access-control-request-method, access-control-request-headers")
+        if request.method == "HEAD", response.stream == nil {
+            response.add("content-length", String(response.body.count))
+            response.body = []
+        }
+        return response
+    }
+
+    private func respondWithTrace(to received: APIRequest) async -> APIResponse {
         var request = received
         // Some MCP clients append a slash to the configured URL.
         if request.path.hasSuffix("/"), MCPHandler.paths.contains(String(request.path.dropLast())) {
@@ -56,20 +74,12 @@ public struct MemoryAPI: Sendable {
         if response.status == 401 {
             ProtectedResource(for: request, authenticator.activeProviders)?.extendChallenge(of: &response)
         }
-        if let shard = operations.fleetView.shardName, response.headers[ShardEnvelope.shardHeader] == nil {
-            response.add(ShardEnvelope.shardHeader, shard)
-        }
-        response.add("vary", "origin, access-control-request-method, access-control-request-headers")
-        if request.method == "HEAD", response.stream == nil {
-            response.add("content-length", String(response.body.count))
-            response.body = []
-        }
         return response
     }
 
     /// Responds on the probe port, which serves only `/livez` and `/readyz`, because it has no TLS.
     public func respondToProbe(_ request: APIRequest) async -> APIResponse {
-        guard ProbeRoutes.paths.contains(request.path) else {
+        guard request.marksProblem != nil || ProbeRoutes.paths.contains(request.path) else {
             return APIFailure.error(404, "this is the probe port, which serves only /livez and /readyz").response
         }
         return await respond(to: request)
@@ -78,6 +88,7 @@ public struct MemoryAPI: Sendable {
     /// Returns whether to receive a large body for this request head. Only a caller that can be authenticated may make
     /// the node hold one.
     public func allowsLargeBody(_ head: APIRequest) -> Bool {
+        guard head.marksProblem == nil else { return false }
         guard case .route(let route, _, _) = router.match(method: head.method, path: head.path) else { return false }
         if route.acceptsLargeBodies, operations.fleetView.envelope(of: head) != nil { return true }
         let credentials = PresentedCredentials(head)

@@ -10,11 +10,23 @@ public enum JSONBody {
     /// The longest list that a body of the ordinary size can hold. No route needs a longer one.
     private static let listItemsMax = APIRequest.bodyBytesMax / 2
 
-    /// Checks the content type and size of the request body, and parses it.
+    /// Checks the content type and size of the request body, parses it, and checks its strings for combining marks.
     /// - Parameter hint: Advice to include in the error for an oversized body.
     /// - Parameter itemsMax: The most items that a valid body can have (`JSONValue.ElementLimits`).
+    /// - Parameter exempt: The members whose values may have any number of combining marks.
     public static func json(
-        _ request: APIRequest, hint: String? = nil, verbatim: JSONValue.Verbatim? = nil, itemsMax: Int = .max
+        _ request: APIRequest, hint: String? = nil, verbatim: JSONValue.Verbatim? = nil, itemsMax: Int = .max,
+        exempt: [String] = []
+    ) throws(APIFailure) -> JSONValue {
+        let body = try parsed(request, hint: hint, verbatim: verbatim, itemsMax: itemsMax)
+        if let problem = CombiningMarks.problem(in: body, named: "the body", except: exempt) {
+            throw .badRequest(problem)
+        }
+        return body
+    }
+
+    private static func parsed(
+        _ request: APIRequest, hint: String?, verbatim: JSONValue.Verbatim?, itemsMax: Int
     ) throws(APIFailure) -> JSONValue {
         let bytesMax = request.bodyBytesMax
         guard isJSON(contentType: request.headers["content-type"]) else { throw .contentType }
@@ -73,9 +85,6 @@ public struct BodyFields {
     public init(_ value: JSONValue, location: String = "") throws(APIFailure) {
         guard case .object(let object) = value else {
             throw .shape((location.isEmpty ? "" : "\(location): ") + BodyFields.mismatch(value, expected: "an object"))
-        }
-        if object.members.contains(where: { Validation.hasTooManyMarks($0.key) }) {
-            throw .shape("the name of a field " + Validation.marksProblem)
         }
         self.object = object
         self.location = location

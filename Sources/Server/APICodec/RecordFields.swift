@@ -16,12 +16,14 @@ public struct RecordFields {
     /// Parses the body of a request.
     /// - Parameter verbatim: The field of each step or read that is kept as it was sent. Parsing and writing it again
     ///   would reorder members and round numbers.
-    public init(_ request: APIRequest, verbatim: String? = nil) throws(APIFailure) {
+    /// - Parameter exempt: The members whose values may have any number of combining marks.
+    public init(_ request: APIRequest, verbatim: String? = nil, exempt: [String] = []) throws(APIFailure) {
         let body: JSONValue
         do {
             let kept = verbatim.map { JSONValue.Verbatim(key: $0, depth: 2) }
-            body = try JSONBody.json(request, verbatim: kept, itemsMax: Self.itemsMax)
+            body = try JSONBody.json(request, verbatim: kept, itemsMax: Self.itemsMax, exempt: exempt)
         } catch {
+            if JSONBody.isJSON(contentType: error.response.headers["content-type"]) { throw error }
             let status = error.response.status
             throw .error(status == 422 ? 400 : status, String(decoding: error.response.body, as: UTF8.self))
         }

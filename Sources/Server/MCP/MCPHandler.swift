@@ -61,6 +61,9 @@ public final class MCPHandler: Sendable {
         var caller = caller
         if caller.name == nil, let client = request.clientName { caller.name = "ai:" + agentIDPart(client).prefix(64) }
         do {
+            if let problem = CombiningMarks.problem(in: request.parameters, named: "params") {
+                throw CallFailure(problem)
+            }
             if let result = try capabilities.result(of: request) {
                 return .json(200, capabilities.reply(to: request, result))
             }

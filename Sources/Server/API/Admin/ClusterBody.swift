@@ -33,6 +33,7 @@ struct ClusterBody {
         do throws(JSONError) { value = try JSONValue.parse(text) } catch {
             throw .badRequest("the body is not valid JSON: \(error.description)")
         }
+        if let problem = CombiningMarks.problem(in: value, named: "the body") { throw .badRequest(problem) }
         guard case .object(let object) = value else {
             throw .badRequest("the body must be a JSON object (got \(value.kindName))")
         }

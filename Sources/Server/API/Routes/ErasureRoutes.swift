@@ -49,7 +49,7 @@ enum ErasureRoutes {
         guard try call.request.headers.existenceCondition() == nil else {
             throw APIFailure.badRequest("an erasure of records takes no If-Match or If-None-Match; nothing was erased")
         }
-        let fields = try RecordRoutes.fields(call)
+        let fields = try RecordRoutes.fields(call, exempt: RecordRoutes.storedNames(call))
         try fields.refuseNull("key")
         try fields.allow(["space", "prefix", "key", "labels", "wait_ms", "more"])
         var selection = try fields.selection()

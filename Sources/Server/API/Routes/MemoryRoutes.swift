@@ -109,7 +109,7 @@ enum MemoryRoutes {
         guard try call.request.headers.existenceCondition() == nil else {
             throw APIFailure.badRequest("a bulk store takes no If-Match or If-None-Match; store each memory by itself")
         }
-        let sent = try JSONBody.json(call.request)
+        let sent = try JSONBody.json(call.request, exempt: CombiningMarks.rowMembers)
         // One v0.6.3 SDK wraps the array in an object.
         let body = sent["memories"] ?? sent
         guard let elements = body.arrayValue else {

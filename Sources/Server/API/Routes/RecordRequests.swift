@@ -74,7 +74,6 @@ extension RecordFields {
             (json == nil ? "bytes" : jsonName, value.count, RecordLimits.valueBytesMax),
             ("text", text?.utf8.count ?? 0, RecordLimits.textBytesMax),
         ]
-        if Validation.hasTooManyMarks(text ?? "") { throw failure("text", Validation.marksProblem) }
         for (name, size, limit) in sizes where size > limit {
             throw failure(name, "must have at most \(limit) bytes, not \(size)", status: 413)
         }
@@ -124,7 +123,6 @@ extension RecordFields {
 
     private func search() throws(APIFailure) -> TextQuery? {
         guard let query = try text("query") else { return nil }
-        if Validation.hasTooManyMarks(query) { throw failure("query", Validation.marksProblem) }
         guard query.utf8.count <= RecordLimits.textBytesMax else {
             let problem = "must have at most \(RecordLimits.textBytesMax) bytes, not \(query.utf8.count)"
             throw failure("query", problem, status: 413)

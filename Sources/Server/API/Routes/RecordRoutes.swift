@@ -38,7 +38,7 @@ enum RecordRoutes {
         guard try call.request.headers.existenceCondition() == nil else {
             throw APIFailure.badRequest("records take no If-Match or If-None-Match; use if_version or if_absent")
         }
-        let steps = try fields(call, verbatim: "value").steps()
+        let steps = try fields(call, verbatim: "value", exempt: ["value"]).steps()
         let written = try await call.operations.writeRecords(steps, call.caller)
         return response(at: written.stamp) { writer in
             writer.key("results")
@@ -49,7 +49,8 @@ enum RecordRoutes {
     }
 
     private static func read(_ call: RouteCall) async throws -> APIResponse {
-        let found = try await call.operations.readRecords(fields(call, verbatim: "filter").queries(), call.caller)
+        let queries = try fields(call, verbatim: "filter", exempt: storedNames(call)).queries()
+        let found = try await call.operations.readRecords(queries, call.caller)
         return response(at: found.stamp) { writer in
             writer.key("results")
             writer.beginArray()
@@ -63,7 +64,8 @@ enum RecordRoutes {
     }
 
     private static func spaces(_ call: RouteCall) async throws -> APIResponse {
-        let found = try await call.operations.recordSpaces(fields(call).spaceQuery(), call.caller)
+        let query = try fields(call, exempt: storedNames(call)).spaceQuery()
+        let found = try await call.operations.recordSpaces(query, call.caller)
         return response(at: found.stamp) { writer in
             writer.members(of: found.value, named: "spaces") { writer, item in
                 let space: JSONValue = ["space": .strings(item.space.labels)]
@@ -72,12 +74,20 @@ enum RecordRoutes {
         }
     }
 
-    static func fields(_ call: RouteCall, verbatim: String? = nil) throws(APIFailure) -> RecordFields {
+    /// The members with which a read or an erasure names records. Earlier releases have stored names with any number of
+    /// combining marks. They are compared as bytes, except that a fleet normalises labels to find their shard.
+    static func storedNames(_ call: RouteCall) -> [String] {
+        let keys = ["key", "key_prefix", "key_from", "key_before"]
+        return call.operations.fleetView.isInFleet ? keys : keys + ["space", "prefix", "suffix"]
+    }
+
+    static func fields(_ call: RouteCall, verbatim: String? = nil, exempt: [String]) throws(APIFailure) -> RecordFields
+    {
         if let key = call.query.keys.first(where: { !RouteCall.alwaysAllowed.contains($0) && !call.isPartialOption($0) }
         ) {
             throw .badRequest("unknown field '\(Validation.shortened(key))' in the query; all fields go in the body")
         }
-        return try RecordFields(call.request, verbatim: verbatim)
+        return try RecordFields(call.request, verbatim: verbatim, exempt: exempt)
     }
 
     private static func response(at stamp: StateStamp?, _ members: (inout JSONWriter) -> Void) -> APIResponse {

@@ -19,7 +19,7 @@ enum SyncRoutes {
     ]
 
     private static func push(_ call: RouteCall) async throws -> APIResponse {
-        let push = try decode(call.body())
+        let push = try decode(BodyFields(JSONBody.json(call.request, exempt: CombiningMarks.rowMembers)))
         let result = try await call.operations.receive(push, call.caller)
         let report = result.value.report.json(receiver: result.value.receiver, isDryRun: push.isDryRun)
         guard push.storeID != nil else { return result.response(200, report) }

@@ -182,7 +182,10 @@ enum TransferRoutes {
     }
 
     private static func body(_ call: RouteCall) throws -> BodyFields {
-        let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` accepts files of any size"))
+        // An export also has the records and webhooks that earlier releases have stored without a limit on marks.
+        let exempt = CombiningMarks.rowMembers + ["space", "key", "json", "text", "url"]
+        let hint = "`mneme import FILE` accepts files of any size"
+        let fields = try BodyFields(JSONBody.json(call.request, hint: hint, exempt: exempt))
         if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersionMax {
             throw APIFailure.badRequest(
                 "format_version \(version) is newer than this build supports (up to \(Export.formatVersionMax))")

@@ -63,6 +63,12 @@ public struct RPCMessage: Sendable {
                 "parse error: a batch needs MCP 2025-03-26, 1 to \(RPCBatch.messagesMax) messages and no "
                     + "Idempotency-Key header; send each message alone")
         }
+        // The handler checks the arguments, because a model reads their failure only as the result of its tool.
+        if let problem = CombiningMarks.problem(in: document, named: "the message", except: ["arguments"]) {
+            var failure = RPCError(.invalidRequest, problem)
+            failure.requestID = document["id"]
+            throw failure
+        }
         guard let version = document["jsonrpc"]?.stringValue, let method = document["method"]?.stringValue else {
             var failure = RPCError(
                 .parse, "parse error: a request must be an object with the string fields `jsonrpc` and `method`")

@@ -23,7 +23,6 @@ extension MemoryOperations {
         if let pattern, pattern.utf8.count > Self.patternBytesMax {
             throw .invalid("pattern exceeds max size of \(Self.patternBytesMax) bytes")
         }
-        try check(pattern.flatMap { Validation.marks(in: $0, of: "pattern") })
         // A pattern without words becomes `FullTextQuery.fallback`, which would match, and therefore delete, the rows
         // that contain the word "empty".
         if let pattern, !SearchText.hasWords(pattern) { throw .invalid("pattern must contain at least one word") }

@@ -44,7 +44,6 @@ extension MemoryOperations {
     public func search(_ requested: SearchQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>>
     {
         if Validation.isBlank(requested.text) { throw .invalid("query is required") }
-        try check(Validation.marks(in: requested.text, of: "query"))
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
         try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
@@ -86,7 +85,6 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<RecallResponse> {
         try caller.authorize(.read)
         if Validation.isBlank(requested.context) { throw .invalid("context is required") }
-        try check(Validation.marks(in: requested.context, of: "context"))
         try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
         caller.warnings?.add(of: requested.filter)
         if requested.budgetTokens == 0 { throw .invalid("budget_tokens must be >= 1") }

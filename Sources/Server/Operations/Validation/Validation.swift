@@ -16,9 +16,6 @@ public enum Validation {
     public static let tagBytesMax = 128
     public static let metadataBytesMax = 65_536
     public static let metadataDepthMax = 32
-    /// Unicode normalisation takes time in proportion to the square of this number.
-    public static let marksInRowMax = 1_000
-    public static let marksProblem = "has more than \(marksInRowMax) combining marks in a row"
     public static let idBytesMax = 128
     public static let agentIDBytesMax = 128
     public static let ttlSecondsMax: Int64 = 31_536_000
@@ -50,25 +47,7 @@ public enum Validation {
         if let found = WrittenText.controlCharacter(in: content) {
             return "content contains invalid characters: \(found)"
         }
-        return marks(in: content, of: "content")
-    }
-
-    /// Returns an error message if the text has too many combining marks in a row.
-    static func marks(in text: String, of field: String) -> String? {
-        hasTooManyMarks(text) ? "\(field) \(marksProblem)" : nil
-    }
-
-    public static func hasTooManyMarks(_ text: String) -> Bool {
-        guard text.utf8.count > marksInRowMax, !ComposedText.isASCII(text) else { return false }
-        var count = 0
-        for scalar in text.unicodeScalars {
-            let isMark =
-                !scalar.isASCII
-                && (scalar.properties.isGraphemeExtend || scalar.properties.canonicalCombiningClass != .notReordered)
-            count = isMark ? count + 1 : 0
-            if count > marksInRowMax { return true }
-        }
-        return false
+        return CombiningMarks.problem(inText: content, named: "content")
     }
 
     /// Returns an error message if the namespace is empty, too long or malformed.
@@ -160,7 +139,7 @@ public enum Validation {
         if depth(value, limit: metadataDepthMax + 1) > metadataDepthMax {
             return "metadata nesting depth exceeds limit of \(metadataDepthMax)"
         }
-        return marks(in: text, of: "metadata")
+        return CombiningMarks.problem(inText: text, named: "metadata")
     }
 
     /// Returns an error message if the ID is empty, too long or contains control characters.

@@ -42,7 +42,7 @@ extension StoreReader {
         var found: [RecordSpace] = []
         try database.scan("SELECT path FROM record_spaces ORDER BY path", []) { row in
             let space = RecordSpace(path: row.blob(0))
-            let labels = space.labels
+            let labels = space.labels.map { Self.comparable($0, with: wanted) }
             guard let first = labels.first, first != root, own?.contains(space.namespace) == false else { return true }
             guard canRead(space.namespace) else { return true }
             // A root is shared by all users, even if one of them has its name.
@@ -51,7 +51,7 @@ extension StoreReader {
             let rest = Array(labels.dropFirst(shared ?? 0))
             var match = Self.start(of: rest, through: wanted)
             if match == nil, shared != nil { match = Self.start(of: rest, through: person) }
-            let start = match.map { Array(labels.prefix(shared ?? 0)) + $0 }
+            let start = match.map { space.labels.prefix((shared ?? 0) + $0.count) }
             if let similar = start.map({ RecordSpace($0) }), found.last != similar { found.append(similar) }
             return true
         }
@@ -87,7 +87,8 @@ extension StoreReader {
             previous = [path, quoted]
             let space = RecordSpace(RecordSpace(path: path).labels.dropLast())
             guard own?.contains(space.namespace) == false, let scope = Self.text(ofJSON: quoted) else { return true }
-            if spellings.contains(Self.folded(scope)) { found.append((space, scope)) }
+            let spelling = Self.folded(Self.comparable(scope, with: spellings[0]))
+            if spellings.contains(spelling) { found.append((space, scope)) }
             return true
         }
         return found
@@ -123,6 +124,12 @@ extension StoreReader {
             spelled += "/"
         }
         return nil
+    }
+
+    /// Replaces a name that is too long to spell any part of `wanted`. A stored one may have thousands of combining marks,
+    /// and take seconds to normalise. Percent-decoding, lower case and composition together leave over 1/16 of the bytes.
+    private static func comparable(_ name: String, with wanted: String) -> String {
+        name.utf8.count > 16 * wanted.utf8.count ? "\u{FFFD}" : name
     }
 
     private static func folded(_ name: String) -> String {
