@@ -32,11 +32,13 @@ import Testing
         for store in stores { try #require(store.writerForTests).context.meta.nextRow = 2_000 }
         let id = try await node.store("first")
         for namespace in ["org/eu", "org/eu/paris", "org"] { try await node.store("boat", in: namespace) }
+        var cachingStores = Set<Int>()
         for target in ["s2", "s1"] {
             var mover = TestMover(node.fleet, pageItemsMax: 1)
             try await mover.begin("org/eu/**", to: target)
             for round in 0..<1_000 {
                 try stores.forEach(expectAgreement)
+                cachingStores.formUnion(stores.indices.filter { stores[$0].index.rowTexts.heapBytes > 0 })
                 if round < 3 {
                     let content = target + String(repeating: " boat", count: round)
                     try await node.expect(200, "PUT memories/\(id)", "{'content':'\(content)'}")
@@ -45,6 +47,6 @@ import Testing
             }
             #expect(try await mover.finish().state == .done)
         }
-        #expect(stores.allSatisfy { $0.index.rowTexts.heapBytes > 0 })
+        #expect(cachingStores.count == stores.count)
     }
 }

@@ -64,7 +64,8 @@ struct PostingList: Sendable {
     }
 }
 
-/// The posting lists of the tokens that recalls have looked up. Any of them may be evicted.
+/// The posting lists of the tokens that recalls have looked up. Any of them may be evicted, and a list is dropped
+/// with its last row.
 struct PostingLists {
     private var lists: [IntegerKey: PostingList] = [:]
     private(set) var heapBytes = 0
@@ -85,7 +86,7 @@ struct PostingLists {
             guard var list = lists.removeValue(forKey: token) else { continue }
             heapBytes -= list.heapBytes
             list.set(edit.step > 0 ? frequency : 0, of: edit.row)
-            guard list.count <= PostingList.rowsMax else { continue }
+            guard (1...PostingList.rowsMax).contains(list.count) else { continue }
             heapBytes += list.heapBytes
             lists[token] = list
         }

@@ -1,29 +1,37 @@
-/// The namespaces of a `RowDirectory`, numbered from 1 in order of first use.
+/// The namespaces of a `RowDirectory`, numbered from 1.
 ///
 /// A store may have a namespace for each agent, so lookups are binary searches, and a change copies only a small part
-/// of the table while a read holds a copy.
+/// of the table while a read holds a copy. The number of a removed namespace is used again, so a number is valid only
+/// for the copy that it came from.
 struct NamespaceTable: Sendable {
     struct Entry: RowValue {
         static let vacant = Entry(number: 0, name: "", hash: 0)
         var isVacant: Bool { number == 0 }
 
         let number: UInt32
+        /// In an unused entry, the number of the next unused one, or 0.
+        fileprivate var nextUnused: UInt32 = 0
         let name: String
         /// The name's `hashValue`, which canonically equivalent names share.
         fileprivate let hash: Int
         var rows = 0
         /// The highest row number in the namespace.
         var last: Int64 = 0
+
+        fileprivate var hashOrder: (Int, UInt32) { (hash, number) }
     }
 
     private var entries = RowChunks<Entry>()
     private var byBytes = SortedNumbers()
     /// Equal hashes are in order of number, so no result depends on the process's hash seed.
     private var byHash = SortedNumbers()
+    /// The number of the entry that the next new namespace takes, or 0 if all are in use.
+    private var firstUnused: UInt32 = 0
     private(set) var hasOnlyASCIINames = true
     /// Called for each entry that is read. Tests count work with it.
     var onVisit: (@Sendable () -> Void)?
 
+    /// The highest number. Unused entries count too, and have no rows.
     var count: Int { entries.count }
 
     subscript(number: UInt32) -> Entry {
@@ -60,18 +68,35 @@ struct NamespaceTable: Sendable {
     /// Returns the namespace's number, and adds the namespace if it is new.
     mutating func add(_ name: String) -> UInt32 {
         if let known = number(of: name) { return known }
-        let entry = Entry(number: UInt32(count + 1), name: name, hash: name.hashValue)
+        let entry = Entry(number: firstUnused == 0 ? UInt32(count + 1) : firstUnused, name: name, hash: name.hashValue)
+        firstUnused = self[entry.number].nextUnused
         self[entry.number] = entry
         if !ComposedText.isASCII(name) { hasOnlyASCIINames = false }
-        // The comparisons read this copy, because `self` is being changed.
-        let known = (entries: entries, onVisit: onVisit)
-        func other(_ number: UInt32) -> Entry {
-            known.onVisit?()
-            return known.entries[Int64(number)] ?? .vacant
-        }
+        let other = entryReader()
         byBytes.insert(entry.number) { other($0).name.utf8.lexicographicallyPrecedes(name.utf8) }
-        byHash.insert(entry.number) { other($0).hash <= entry.hash }
+        byHash.insert(entry.number) { other($0).hashOrder < entry.hashOrder }
         return entry.number
+    }
+
+    /// Removes a namespace that has no rows.
+    mutating func remove(_ number: UInt32) {
+        removeFromOrders(self[number])
+        self[number] = Entry(number: number, nextUnused: firstUnused, name: "", hash: 0)
+        firstUnused = number
+    }
+
+    private mutating func removeFromOrders(_ entry: Entry) {
+        let other = entryReader()
+        byBytes.removeLast { !entry.name.utf8.lexicographicallyPrecedes(other($0).name.utf8) }
+        byHash.removeLast { other($0).hashOrder <= entry.hashOrder }
+    }
+
+    /// Returns a function that reads a copy of the entries, for comparisons while `self` is being changed.
+    private func entryReader() -> (UInt32) -> Entry {
+        { [entries, onVisit] number in
+            onVisit?()
+            return entries[Int64(number)] ?? .vacant
+        }
     }
 
     private func candidates(for name: String) -> [UInt32] {

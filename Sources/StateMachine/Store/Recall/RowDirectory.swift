@@ -159,6 +159,7 @@ struct RowDirectory {
         if packed.next != 0 { change(packed.next) { $0.previous = packed.previous } }
         namespaces[packed.namespace].rows -= 1
         if namespaces[packed.namespace].last == row { namespaces[packed.namespace].last = packed.previous }
+        if namespaces[packed.namespace].rows == 0 { namespaces.remove(packed.namespace) }
     }
 
     private mutating func change(_ row: Int64, _ body: (inout Packed) -> Void) {

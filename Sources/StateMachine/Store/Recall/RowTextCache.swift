@@ -4,6 +4,7 @@ import VectorIndex
 /// Caches what reads derive from a row alone: its hashed text, its `Fact` and its `MemoryTimes`. None holds any text.
 ///
 /// An entry is used only for the version of the row that the reader's snapshot has, so apply need not invalidate it.
+/// Apply removes the entries of removed rows only to free their memory.
 final class RowTextCache: Sendable {
     private struct Entry {
         var version: UInt64
@@ -102,6 +103,19 @@ final class RowTextCache: Sendable {
             let growth = bytes - (store(&state.parts[part]) ?? 0)
             state.parts[part].heapBytes += growth
             state.heapBytes += growth
+        }
+    }
+
+    func remove(row: Int64) {
+        state.withLock { state in
+            guard state.heapBytes > 0 else { return }
+            let part = Int(row) % Self.partCount
+            let key = IntegerKey(row)
+            var bytes = state.parts[part].texts.removeValue(forKey: key)?.text.heapBytes ?? 0
+            bytes += state.parts[part].facts.removeValue(forKey: key)?.fact.heapBytes ?? 0
+            bytes += state.parts[part].times.removeValue(forKey: key)?.times.heapBytes ?? 0
+            state.parts[part].heapBytes -= bytes
+            state.heapBytes -= bytes
         }
     }
 

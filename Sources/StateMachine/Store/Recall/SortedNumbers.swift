@@ -18,6 +18,15 @@ struct SortedNumbers: Sendable {
         runs[run].removeLast(half)
     }
 
+    /// Removes the last of the numbers for which `isBefore` holds, which must be a prefix of the order.
+    mutating func removeLast(where isBefore: (UInt32) -> Bool) {
+        guard !runs.isEmpty else { return }
+        let (run, offset) = position(after: isBefore)
+        guard offset > 0 else { return }
+        runs[run].remove(at: offset - 1)
+        if runs[run].isEmpty { runs.remove(at: run) }
+    }
+
     /// Returns the numbers for which `isBeforeEnd` holds and `isBeforeStart` does not, in order.
     func numbers(after isBeforeStart: (UInt32) -> Bool, through isBeforeEnd: (UInt32) -> Bool) -> [UInt32] {
         guard !runs.isEmpty else { return [] }
