@@ -85,6 +85,7 @@ PROGRAMS = {
     "faults": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],
     "operations": ["ClockShim", "NameShim"],
     "stored-data": ["ClockShim"],
+    "wrong-clocks": ["ClockShim"],
     "lies": ["mneme-jepsen"],
     "external-cluster": ["mneme-jepsen"],
     "harness-reports": ["mneme-jepsen", "DiskShim", "ClockShim", "NameShim"],

@@ -40,6 +40,7 @@ struct NodeRuntime {
     let clock: SystemClock
     /// The cluster-corrected clock, used by everything except Raft.
     let clusterClock: ClusterClock
+    private let trustedClock: TrustedClock
     let transport: TCPTransport
     let certificates: CertificateReloader
     private let threads: Threads
@@ -70,6 +71,8 @@ struct NodeRuntime {
             base: clock, last: agreed.agreedRound > 0 ? agreed.nanoseconds : nil,
             probation: ClockProbation.read(from: directory.logDisk))
         threads = try Threads(coreLoop: loop)
+        trustedClock = TrustedClock(
+            clusterClock, agreed: agreed, configuration, disk: directory.logDisk, queue: threads.marks, logger: logger)
         let runs = try Self.beginRun(disk: directory.logDisk, queue: threads.marks, logger: logger)
         let seeds = configuration.bootstrap.seeds
         transport = TCPTransport(
@@ -165,6 +168,7 @@ struct NodeRuntime {
         return [
             Task { await service.runWhenReadable(waitingJobs) },
             Task { await migrator.run() },
+            Task { [trustedClock] in await trustedClock.run() },
             Task { await addressUpdates.run(activity) },
             Task { [certificates] in await certificates.run() },
             Task { [leaders, clusterClock] in await leaders.run(node, activity, clock: clusterClock) },
@@ -235,12 +239,11 @@ struct NodeRuntime {
 
     func makeHousekeeping(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> Housekeeping {
         Housekeeping(
-            service: service,
-            options: Housekeeping.Options(
-                intervalSeconds: configuration.collectSeconds, archivesOnCollect: configuration.archivesOnCollect,
-                archiveDaysMax: configuration.archiveDaysMax,
+            service: service, intervalSeconds: configuration.collectSeconds,
+            options: TimedRemoval.Options(
+                archivesExpired: configuration.archivesOnCollect, archiveDaysMax: configuration.archiveDaysMax,
                 step: RemovalStep(bytesMax: directory.storage.budget.removalStepBytes)),
-            isLeader: { node.status.role == .leader }, clock: clusterClock, logger: logger)
+            isLeader: { node.status.role == .leader }, clock: clusterClock, trustedClock: trustedClock, logger: logger)
     }
 
     func makeRowMigrator(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> RowMigrator {
@@ -367,7 +370,7 @@ struct NodeRuntime {
 /// The serial queues of a real node. The Raft core runs on an event loop, and every other queue has its own thread.
 private struct Threads {
     let queues: RaftNode.Queues
-    /// Writes the record of the peers' restarts and the clock probation to disk.
+    /// Writes the record of the peers' restarts, the clock probation and the trusted time to disk.
     let marks: ThreadQueue
     private let threads: [ThreadQueue]
 

@@ -52,4 +52,7 @@ extension ApplyRule {
     package static let removalsHold = removals
     /// An import with the option `replacesRank` can lower priority and confidence.
     static let importSetsRank = removals
+
+    /// A `TrimHistoryCommand` removes only what is due by its own time.
+    package static let trimmingUsesOwnTime = safeDefaults
 }

@@ -93,6 +93,6 @@ import Testing
             try database.execute("UPDATE meta SET schema_version = 1")
         }
         let error = #expect(throws: StoreError.self) { try test.reopen() }
-        #expect(error?.description.contains("schema version 1, but this build supports 2 to 31") == true)
+        #expect(error?.description.contains("schema version 1, but this build supports 2 to 33") == true)
     }
 }

@@ -1,5 +1,5 @@
-/// Removes some of the history that is older than its retention, measured by the agreed cluster time. The leader
-/// proposes it regularly, so that a store without writes forgets too.
+/// Removes some of the history that is older than its retention, measured by the agreed cluster time or the
+/// entry's, whichever is earlier. The leader proposes it regularly, so that a store without writes forgets too.
 public struct TrimHistoryCommand: CommandDefinition {
     static let number: UInt8 = 61
     static let featureLevel = FeatureLevel.history
@@ -12,6 +12,8 @@ public struct TrimHistoryCommand: CommandDefinition {
     /// - Returns: the number of changes, texts and requests that were removed. More may remain unless it is 0.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         // History moves with its subtree, so it stays as it is while a move has frozen or hidden rows.
-        .counted(context.fleet?.isMoving == true ? 0 : try context.trimExpiredHistory())
+        guard context.fleet?.isMoving != true else { return .counted(0) }
+        let limit = context.meta.has(.trimmingUsesOwnTime) ? context.entry.time : .max
+        return .counted(try context.trimExpiredHistory(dueBy: limit))
     }
 }

@@ -7,12 +7,6 @@ public struct OldestRetained: Hashable, Sendable {
 }
 
 extension StoreReader {
-    /// Returns the time of the latest change that is not after a given time, in nanoseconds.
-    public func lastChangeTime(upTo nanoseconds: Int64) throws(StoreError) -> Int64? {
-        let sql = "SELECT at FROM changes WHERE at <= ?1 ORDER BY number DESC LIMIT 1"
-        return try database.row(sql, [.integer(nanoseconds)]) { $0.int64(0) }
-    }
-
     /// Returns how far back retries and the readers of the change stream can reach.
     public func oldestRetained() throws(StoreError) -> OldestRetained {
         var oldest = OldestRetained()
@@ -39,6 +33,7 @@ extension StoreReader {
         if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
             return true
         }
-        return try ExpiredHistory(database, state, now: now, textsNow: now).count > 0
+        let textsNow = state.limits.historySeconds == 0 ? .max : now
+        return try ExpiredHistory(database, state, now: now, textsNow: textsNow).count > 0
     }
 }
