@@ -69,8 +69,8 @@ let raft: [Target] = [
     .systemLibrary(name: "CLZ4", path: "Sources/Raft/CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
     .target(name: "RaftCore", dependencies: ["Randomness"], path: "Sources/Raft/Core"),
     .target(
-        name: "Raft", dependencies: ["CChecksum", "CLZ4", "Failpoint", "RaftCore"], path: "Sources/Raft",
-        exclude: ["CLZ4", "Core", "TCP"]),
+        name: "Raft", dependencies: ["CChecksum", "CLZ4", "Failpoint", "RaftCore", "TextFormats"],
+        path: "Sources/Raft", exclude: ["CLZ4", "Core", "TCP"]),
     .target(
         name: "RaftTCP", dependencies: ["MnemeHTTPClient", "Raft", "TextFormats", "TLS", logging, nioCore, nioPosix],
         path: "Sources/Raft/TCP"),

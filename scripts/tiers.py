@@ -53,6 +53,8 @@ SCRIPTS = {
     "first-start": ("push", 'python3 Tests/Integration/Recovery/first_start.py "$MNEME_EXECUTABLE"'),
     "operations": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/operations.py'),
     "silent-endpoints": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/silent_endpoints.py'),
+    "moves": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/moves.py'),
+    "wrong-clocks": ("push", 'MNEME="$MNEME_EXECUTABLE" python3 -B Tests/Integration/Recovery/wrong_clocks.py'),
     "large-lists": ("push", 'python3 Tests/Integration/Load/large_lists.py "$MNEME_EXECUTABLE"'),
     "erasure-while-embedding": ("push", 'python3 Tests/Integration/ExternalModel/erasure.py "$MNEME_EXECUTABLE"'),
     "python-adapters": (

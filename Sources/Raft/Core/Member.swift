@@ -8,7 +8,8 @@ public struct Member: Hashable, Sendable {
     public static let priorityDefault: UInt8 = 100
 
     public var id: NodeID
-    /// The `host:port` of the node's Raft listener. Empty if it has none, as in a single-node or simulated cluster.
+    /// The `host:port` of the node's Raft listener. Empty if it has none, as in a single-node or simulated cluster,
+    /// or if the others have moved and have not reached it since.
     public var address: String
     /// Identifies the node's data directory. It is zero until a leader first hears from the node and records it. After
     /// that, messages from a different directory with the same node id are ignored, because a wiped node has lost its

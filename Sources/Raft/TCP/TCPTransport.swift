@@ -37,18 +37,15 @@ public final class TCPTransport: Transport {
     ///   - committed: the newest committed configuration at startup, which determines the peers to reject.
     ///   - joinedIdentity: the cluster identity received when joining, or zero for an initial member.
     ///   - initialMembers: the members with which this node was first started, or none if it joined.
-    ///   - peers: the addresses of the other nodes. An entry for this node is ignored.
-    ///   - named: the addresses from the command line, which are tried before those of the configuration.
-    ///   - moved: the peers whose address in the configuration may be a former one.
+    ///   - addressBook: decides where the other nodes are dialled.
     ///   - runs: the histories of process starts that detect older copies of data directories, or nil for no check.
     ///   - security: the TLS settings, or nil for plaintext.
     ///   - eventLoop: the event loop of the Raft core. All channels use it, and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
         committed: Configuration = .none, joinedIdentity: UInt64 = 0, initialMembers: [NodeID] = [],
-        peers: [NodeID: PeerAddress], named: [NodeID: PeerAddress] = [:], moved: [NodeID: MovedAddress] = [:],
-        runs: PeerRuns? = nil,
-        security: PeerSecurity? = nil, eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
+        addressBook: AddressBook, runs: PeerRuns? = nil, security: PeerSecurity? = nil, eventLoop: any EventLoop,
+        options: TCPOptions = TCPOptions(), logger: Logger
     ) {
         self.nodeID = nodeID
         self.eventLoop = eventLoop
@@ -58,7 +55,7 @@ public final class TCPTransport: Transport {
                 admission: PeerAdmission(
                     nodeID: nodeID, clusterID: clusterID, incarnation: incarnation, configuration: committed,
                     joinedIdentity: joinedIdentity, initialMembers: initialMembers),
-                advertised: advertised, peers: peers, named: named, moved: moved, runs: runs, security: security,
+                advertised: advertised, addressBook: addressBook, runs: runs, security: security,
                 eventLoop: eventLoop, options: options, logger: logger),
             eventLoop: eventLoop)
     }
@@ -124,18 +121,15 @@ public final class TCPTransport: Transport {
     /// Read it only on the event loop.
     public var disconnectedPeers: [NodeID] { core.value.disconnectedPeers }
 
-    /// Replaces the set of peers: new ones are dialled, links to unchanged addresses stay, and those left out are
-    /// disconnected after `TCPOptions.leavingMilliseconds`.
+    /// Replaces the peers that no configuration lists: new ones are dialled, links to unchanged addresses stay, and
+    /// those left out are disconnected after `TCPOptions.leavingMilliseconds`.
     public func updatePeers(_ peers: [NodeID: PeerAddress]) {
         eventLoop.execute { [core] in core.value.updatePeers(peers) }
     }
 
-    /// Replaces the set of peers with the members of the active configuration.
-    ///
-    /// - Parameter seeds: additional addresses, such as those on a joining node's command line. They are used for
-    ///   members without a usable address and for nodes that are not in `configuration` yet.
-    public func updatePeers(following configuration: Configuration, seeds: [NodeID: PeerAddress] = [:]) {
-        eventLoop.execute { [core] in core.value.updatePeers(following: configuration, seeds: seeds) }
+    /// Connects to the members of the active configuration from now on.
+    public func updatePeers(following configuration: Configuration) {
+        eventLoop.execute { [core] in core.value.updatePeers(following: configuration) }
     }
 
     /// Checks connections against this committed configuration from now on, and closes those that it does not allow.
@@ -148,9 +142,14 @@ public final class TCPTransport: Transport {
         get async throws { try await eventLoop.submit { [core] in core.value.statistics() }.get() }
     }
 
-    /// The members that are reachable at their advertised address, whether or not it is the configured one.
-    public var reachableAddresses: [NodeID: PeerAddress] {
-        get async throws { try await eventLoop.submit { [core] in core.value.reachableAddresses }.get() }
+    /// Returns the addresses that this node should propose, given its connections. See `AddressBook.relocations`.
+    public func relocations(
+        in configuration: Configuration, isSettledLeader: Bool
+    ) async throws -> [MembershipChange.Location] {
+        try await eventLoop.submit { [core] in
+            core.value.addressBook.relocations(
+                in: configuration, reached: core.value.reachedAddresses, isSettledLeader: isSettledLeader)
+        }.get()
     }
 
     /// Closes every connection and the listening socket; returns when all are closed. Later sends are dropped.

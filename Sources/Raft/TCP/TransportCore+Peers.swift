@@ -8,23 +8,14 @@ import TextFormats
 /// responses for a leadership transfer or a joint quorum.
 extension TransportCore {
     func updatePeers(_ next: [NodeID: PeerAddress]) {
-        peers = next
+        addressBook.record.fallbacks = next
         reconcileLinks()
     }
 
-    func updatePeers(following configuration: Configuration, seeds: [NodeID: PeerAddress]) {
+    func updatePeers(following configuration: Configuration) {
         admission.newest = configuration
-        var next = seeds.filter { !configuration.wasRemoved($0.key) }
-        for member in configuration.members {
-            guard !member.address.isEmpty else { continue }
-            do throws(PeerAddressError) {
-                next[member.id] = try PeerAddress(parsing: member.address)
-            } catch {
-                logger.error(
-                    "a member has an invalid address", metadata: ["peer": "\(member.id)", "reason": "\(error)"])
-            }
-        }
-        updatePeers(next)
+        addressBook.follow(configuration)
+        reconcileLinks()
     }
 
     func updateAdmission(_ committed: Configuration) {
@@ -43,11 +34,10 @@ extension TransportCore {
         if !hello.address.isEmpty {
             do throws(PeerAddressError) {
                 let address = try PeerAddress(parsing: hello.address)
-                if let known = peers[node] {
-                    advertisedByPeers[node] =
-                        address.mayReplace(known) && admission.trustsAddress(in: hello) ? address : nil
-                } else if learned[node] != nil || learned.count < options.learnedPeersMax {
-                    learned[node] = address
+                if addressBook.peers.contains(node) {
+                    addressBook.setAdvertised(admission.trustsAddress(in: hello) ? address : nil, of: node)
+                } else if addressBook.strangers.subtracting([node]).count < options.learnedPeersMax {
+                    addressBook.setAdvertised(address, of: node)
                 }
             } catch {
                 logger.warning(
@@ -57,14 +47,9 @@ extension TransportCore {
         reconcileLinks()
     }
 
-    /// The peers that are reachable at their advertised address.
-    var reachableAddresses: [NodeID: PeerAddress] {
-        var found: [NodeID: PeerAddress] = [:]
-        for (node, link) in links
-        where link.statistics.isConnected && link.statistics.address == advertisedByPeers[node] {
-            found[node] = advertisedByPeers[node]
-        }
-        return found
+    /// The address at which each connected peer has responded.
+    var reachedAddresses: [NodeID: PeerAddress] {
+        links.filter(\.value.statistics.isConnected).mapValues(\.statistics.address)
     }
 
     /// Reconciles the links with the peer list: dials new peers, redials moved ones, and schedules the closing of
@@ -72,15 +57,15 @@ extension TransportCore {
     func reconcileLinks() {
         // Do not dial before the socket is listening. `start` calls this again with the latest peers.
         guard isListening else { return }
-        for node in peers.keys { learned[node] = nil }
-        advertisedByPeers = advertisedByPeers.filter { peers[$0.key] != nil }
         for (node, link) in links {
-            guard let addresses = addresses(of: node), !link.adopt(addresses) else { continue }
+            // A node that is leaving keeps its link, whereas a member without a usable address must not be dialled.
+            let isKept = addressBook.addresses(of: node).map(link.adopt) ?? !addressBook.peers.contains(node)
+            if isKept { continue }
             link.stop()?.close(promise: nil)
             links[node] = nil
         }
-        for node in Array(peers.keys) + Array(learned.keys) where node != nodeID && links[node] == nil {
-            guard let addresses = addresses(of: node) else { continue }
+        for node in addressBook.peers.union(addressBook.strangers) where links[node] == nil {
+            guard let addresses = addressBook.addresses(of: node) else { continue }
             let link = PeerLink(peer: node, addresses: addresses, core: self)
             link.statistics.isInboundConnected = inbound[node] != nil
             links[node] = link
@@ -115,22 +100,15 @@ extension TransportCore {
         }
     }
 
-    private func addresses(of node: NodeID) -> DialAddresses? {
-        guard let configured = peers[node] else { return learned[node].map { DialAddresses(configured: $0) } }
-        let known = moved[node, default: .left([])].replacing(configured)
-        guard let usable = known ?? advertisedByPeers[node] else { return nil }
-        return DialAddresses(named: named[node], configured: usable, advertised: advertisedByPeers[node])
-    }
-
     /// Returns true for a configured peer, or for a node that has an inbound connection and has not been removed.
     private func shouldStayConnected(_ node: NodeID) -> Bool {
-        if peers[node] != nil { return true }
+        if addressBook.peers.contains(node) { return true }
         return inbound[node] != nil && !admission.configuration.wasRemoved(node)
     }
 
     private func disconnect(_ node: NodeID) {
         leaving[node] = nil
-        learned[node] = nil
+        addressBook.setAdvertised(nil, of: node)
         links.removeValue(forKey: node)?.stop()?.close(promise: nil)
         inbound[node]?.channel.close(promise: nil)
     }

@@ -31,18 +31,7 @@ final class TransportCore {
     private var advertised: PeerAddress?
     private var phase = Phase.idle
     var admission: PeerAdmission
-    /// The configured members of this node's cluster and their addresses.
-    var peers: [NodeID: PeerAddress]
-    /// The addresses that the command line gives for members. They never change who is a member.
-    let named: [NodeID: PeerAddress]
-    /// The peers whose address in the configuration may be a former one.
-    let moved: [NodeID: MovedAddress]
-    /// The addresses of nodes that connected but are not in `peers`. They are needed to respond to a leader that this
-    /// node's configuration does not include yet. Bounded by `learnedPeersMax`.
-    var learned: [NodeID: PeerAddress] = [:]
-    /// The addresses that `peers` advertise. One differs from the configured address if the peer's machine has a new
-    /// address.
-    var advertisedByPeers: [NodeID: PeerAddress] = [:]
+    var addressBook: AddressBook
     /// Disconnect timers for nodes that are no longer peers.
     var leaving: [NodeID: Scheduled<Void>] = [:]
     var links: [NodeID: PeerLink] = [:]
@@ -63,19 +52,15 @@ final class TransportCore {
     var participation: Participation
 
     init(
-        admission: PeerAdmission, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
-        named: [NodeID: PeerAddress], moved: [NodeID: MovedAddress], runs: PeerRuns?, security: PeerSecurity?,
-        eventLoop: any EventLoop,
-        options: TCPOptions, logger: Logger
+        admission: PeerAdmission, advertised: PeerAddress?, addressBook: AddressBook, runs: PeerRuns?,
+        security: PeerSecurity?, eventLoop: any EventLoop, options: TCPOptions, logger: Logger
     ) {
         self.runs = runs
         self.security = security
         participation = Participation(phase: runs == nil ? .open : .checking)
         self.admission = admission
         self.advertised = advertised
-        self.peers = peers
-        self.named = named
-        self.moved = moved
+        self.addressBook = addressBook
         self.eventLoop = eventLoop
         self.options = options
         self.logger = logger

@@ -62,7 +62,7 @@ struct NodeRuntime {
         readers = try ReadScheduler(threads: Self.readThreadCount)
         gossip = Self.makeGossipDriver(
             configuration, disk: directory.logDisk, loop: clientLoops.next(), logger: logger)
-        for warning in directory.movedPeers.warnings { logger.warning("\(warning)") }
+        for warning in directory.moveWarnings(replicated: replicated) { logger.warning("\(warning)") }
         raftLoops = configuration.listen == nil ? nil : MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = (raftLoops ?? clientLoops).next()
         clock = SystemClock(timerLoop: loop)
@@ -74,17 +74,16 @@ struct NodeRuntime {
         trustedClock = TrustedClock(
             clusterClock, agreed: agreed, configuration, disk: directory.logDisk, queue: threads.marks, logger: logger)
         let runs = try Self.beginRun(disk: directory.logDisk, queue: threads.marks, logger: logger)
-        let seeds = configuration.bootstrap.seeds
         transport = TCPTransport(
             nodeID: NodeID(configuration.nodeID), clusterID: configuration.clusterIDBytes,
             incarnation: directory.identity.incarnation, advertised: configuration.bootstrap.address,
             committed: replicated ?? configuration.bootstrap.configuration,
-            joinedIdentity: configuration.bootstrap.identity, initialMembers: directory.initialMembers, peers: seeds,
-            named: configuration.namedPeers, moved: directory.movedPeers.addresses, runs: runs,
+            joinedIdentity: configuration.bootstrap.identity, initialMembers: directory.initialMembers,
+            addressBook: directory.addressBook, runs: runs,
             security: certificates.forNodes, eventLoop: loop, options: configuration.transportOptions, logger: logger)
         // Connect to all current members, not only the initial ones, so that each can check whether this data directory
         // was replaced by an older copy.
-        if let replicated { transport.updatePeers(following: replicated, seeds: seeds) }
+        if let replicated { transport.updatePeers(following: replicated) }
     }
 
     /// Records this process start (a run) in the data directory's run history. Peers remember the runs that they have
@@ -111,7 +110,6 @@ struct NodeRuntime {
     ) throws -> RaftNode {
         var coreOptions = directory.storage.budget.fit(configuration.coreOptions)
         coreOptions.incarnation = directory.identity.incarnation
-        let seeds = configuration.bootstrap.seeds
         let applied = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
         let members = (applied ?? configuration.bootstrap.configuration).members
         return RaftNode(
@@ -123,7 +121,7 @@ struct NodeRuntime {
             run: try RunCounter.next(disk: directory.logDisk, incarnation: directory.identity.incarnation),
             gauges: directory.storage.makeGauges(isAlone: members.count == 1, logger: logger),
             observers: RaftNode.Observers(
-                configurationChanged: { [transport] in transport.updatePeers(following: $0, seeds: seeds) },
+                configurationChanged: { [transport] in transport.updatePeers(following: $0) },
                 configurationCommitted: { [transport] in transport.updateAdmission(committed: $0) },
                 removed: { ending.end(.removed) },
                 rollbackDetected: { ending.exitImmediately("\($0)", isFinal: true) },
@@ -308,7 +306,8 @@ struct NodeRuntime {
         let membership = MembershipService(
             backend: NodeMembershipBackend(
                 node: node, store: store, clock: clock, tickMilliseconds: configuration.tickMilliseconds,
-                electionTimeoutMilliseconds: configuration.electionTimeoutMilliseconds),
+                electionTimeoutMilliseconds: configuration.electionTimeoutMilliseconds,
+                addressBook: directory.addressBook),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
         let frontService: any MemoryService =
             if let federation { federation.waitingForPeers(service) } else { service }

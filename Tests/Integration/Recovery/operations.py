@@ -11,7 +11,7 @@ import shutil
 import signal
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -33,13 +33,13 @@ def titles(node: Node) -> set[str]:
     return {memory["title"] for memory in node.call("GET", "/api/v1/memories")["memories"]}
 
 
-def snapshot(sandbox: Sandbox, nodes: list[Node]) -> None:
+def snapshot(sandbox: Sandbox, nodes: list[Node], stopped: Sequence[Node] = ()) -> None:
     """Copies all nodes at one moment. A new cluster writes entries of its own, so later copies would have more."""
-    until("health", lambda: is_healthy(sandbox, nodes))
+    until("health", lambda: bool(stopped) or is_healthy(sandbox, nodes))
     for node in nodes:
         node.child.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, node.child.pid, os.WSTOPPED)
-    for node in nodes:
+    for node in [*nodes, *stopped]:
         shutil.copytree(node.data, node.data + "-copy")
     for node in nodes:
         node.child.send_signal(signal.SIGCONT)

@@ -13,6 +13,14 @@ struct PeerMembershipTests {
             voters: [NodeID(1), NodeID(2)], usedThrough: NodeID(3))
     }
 
+    private static func relocations(
+        by node: WireNode, ifSecondIsAt port: Int
+    ) async throws -> [MembershipChange.Location] {
+        let members = [Member(id: NodeID(1)), Member(id: NodeID(2), address: "127.0.0.1:\(port)")]
+        let configuration = Configuration(members: members, voters: members.map(\.id))
+        return try await node.transport.relocations(in: configuration, isSettledLeader: false)
+    }
+
     @Test("bug 9: a wiped directory with a member's id is refused, and both sides report the reason")
     func wipedDirectory() async throws {
         let host = try await WireNode(1, committed: Self.members(), peers: [:])
@@ -106,9 +114,8 @@ struct PeerMembershipTests {
         let third = try await WireNode(3, peers: [:])
         let ninth = try await WireNode(9, peers: [:])
         let node = try await WireNode(1, peers: [:])
-        node.transport.updatePeers(
-            following: Self.members(directory: 0),
-            seeds: WireNode.addresses([2: second.port, 3: third.port, 9: ninth.port]))
+        node.transport.updatePeers(following: Self.members(directory: 0))
+        node.transport.updatePeers(WireNode.addresses([2: second.port, 3: third.port, 9: ninth.port]))
         try await node.event(.connected(NodeID(2)))
         try await node.event(.connected(NodeID(9)))
         #expect(try await node.transport.statistics.map(\.node) == [NodeID(2), NodeID(9)])
@@ -139,7 +146,8 @@ struct PeerMembershipTests {
         try await first.event(.connected(NodeID(2)), times: 2)
         first.transport.send(WireNode.heartbeat(1, 2, 7))
         #expect(try await moved.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 2, 7)])
-        #expect(try await first.transport.reachableAddresses == WireNode.addresses([2: moved.port]))
+        let location = MembershipChange.Location(id: NodeID(2), address: "127.0.0.1:\(moved.port)")
+        #expect(try await Self.relocations(by: first, ifSecondIsAt: second.port) == [location])
         // The link is reused when the configuration lists the same address.
         first.transport.updatePeers(WireNode.addresses([2: moved.port]))
         first.transport.send(WireNode.heartbeat(1, 2, 8))
@@ -153,7 +161,7 @@ struct PeerMembershipTests {
         let second = try await WireNode(2, isAdvertised: true, peers: [:])
         let first = try await WireNode(1, peers: [2: second.port])
         try await first.event(.connected(NodeID(2)))
-        #expect(try await first.transport.reachableAddresses.isEmpty)
+        #expect(try await Self.relocations(by: first, ifSecondIsAt: second.port).isEmpty)
         for each in [first, second] { await each.transport.stop() }
     }
 

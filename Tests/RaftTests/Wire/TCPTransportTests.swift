@@ -36,7 +36,8 @@ struct WireNode {
         transport = TCPTransport(
             nodeID: NodeID(id), clusterID: cluster, incarnation: incarnation,
             advertised: isAdvertised ? PeerAddress(host: "127.0.0.1", port: 0) : nil, committed: committed,
-            peers: WireNode.addresses(peers), runs: runs, security: security,
+            addressBook: AddressBook(node: NodeID(id), record: AddressRecord(seeds: WireNode.addresses(peers))),
+            runs: runs, security: security,
             eventLoop: MultiThreadedEventLoopGroup.singleton.next(), options: options, logger: logger)
         let (messages, events) = (messages, events)
         self.port = try await transport.start(

@@ -24,11 +24,9 @@ public struct ServeConfiguration: Sendable {
     public var bootstrap: BootstrapRecord
     /// Whether `--peer` was given, in which case its members are compared with the cluster's configuration.
     public var peersWereNamed: Bool
-    /// The addresses that `--peer` gives the other nodes. A node that joined later takes them only together with an
-    /// address for itself, since it may also restart with the list of the initial members.
-    var namedPeers: [NodeID: PeerAddress] = [:]
-    /// The same, or with `--discover` the addresses of its list.
-    var listedPeers: [NodeID: PeerAddress] = [:]
+    /// The addresses that `--peer` gives the other nodes. A node that joined later dials them only if it also gets an
+    /// address for itself, since it may restart with the list of the initial members.
+    let peerFlags: PeerFlags
     /// What gives the node its id at a first start, such as `--node-id`.
     private let nodeIDSource: String
     /// The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
@@ -103,10 +101,12 @@ public struct ServeConfiguration: Sendable {
         let listed = try flags.members(storedID: found?.nodeID) ?? []
         let listedOwn = listed.first { $0.id == record.nodeID }?.address
         if let listedOwn, record.isJoining, flags.advertise == nil { record.move(to: listedOwn) }
-        for member in listed where member.id != record.nodeID && (listedOwn != nil || flags.advertise != nil) {
-            namedPeers[NodeID(member.id)] = member.address
-        }
-        listedPeers = namedPeers.isEmpty ? flags.discoveredPeers : namedPeers
+        var others: [NodeID: PeerAddress] = [:]
+        for member in listed where member.id != record.nodeID { others[NodeID(member.id)] = member.address }
+        peerFlags =
+            listed.isEmpty
+            ? PeerFlags(flags.discoveredPeers, meaning: .places)
+            : PeerFlags(others, meaning: listedOwn != nil || flags.advertise != nil ? .members : .unused)
         let own = record.ownAddress
         if let own {
             listen = PeerAddress(host: Self.listenHost(flags, dialled: own), port: flags.raftPort ?? own.port)

@@ -23,6 +23,7 @@ struct NodeMembershipBackend: MembershipBackend {
     let clock: any Clock
     let tickMilliseconds: UInt64
     let electionTimeoutMilliseconds: UInt64
+    let addressBook: AddressBook
     /// The polling interval: much shorter than an election, and much longer than reading the Raft core's status.
     private static let pauseNanoseconds: UInt64 = 20_000_000
 
@@ -30,7 +31,9 @@ struct NodeMembershipBackend: MembershipBackend {
         let core = await withCheckedContinuation { continuation in
             node.currentStatus { continuation.resume(returning: $0) }
         }
-        return MembershipState(core, tickMilliseconds: tickMilliseconds, sites: store.sites())
+        var state = MembershipState(core, tickMilliseconds: tickMilliseconds, sites: store.sites())
+        state.hasCurrentAddresses = addressBook.isCurrent(core.configuration)
+        return state
     }
 
     func barrier(timeoutMilliseconds: Int) async -> ReadResult {

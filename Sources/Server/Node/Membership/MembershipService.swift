@@ -52,6 +52,13 @@ struct MembershipService: ClusterService {
         while true {
             try await catchUp(deadline: deadline, retryUntil: retryUntil)
             let before = await backend.membershipState()
+            if !plan.add.isEmpty, !before.hasCurrentAddresses {
+                guard backend.nowMilliseconds() < retryUntil, !Task.isCancelled else {
+                    throw .unavailable("the cluster has not recorded this node's new address yet; retry shortly")
+                }
+                await backend.pause()
+                continue
+            }
             let configuration = before.configuration
             let resolved = try plan.resolved(in: configuration)
             if resolved.isRepetition { return (resolved, nil) }

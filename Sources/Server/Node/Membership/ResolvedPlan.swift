@@ -76,9 +76,9 @@ extension MembershipPlan {
         }
     }
 
-    /// Checks that every existing member has an address, because new and existing nodes must reach each other.
+    /// Checks that a sole member has an address. One of several has none only while it is absent after a joint move.
     private func checkReachable(in configuration: Configuration) throws(ClusterRefusal) {
-        guard !add.isEmpty else { return }
+        guard !add.isEmpty, configuration.members.count == 1 else { return }
         for member in configuration.members where member.address.isEmpty {
             throw .conflict(
                 """

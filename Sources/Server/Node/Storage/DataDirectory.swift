@@ -16,8 +16,8 @@ struct DataDirectory {
     /// Whether its node has never voted or held an entry.
     private(set) var isUnused: Bool
 
-    /// It is empty until `reconcile` is called.
-    private(set) var movedPeers = MovedPeers()
+    /// It knows no address until `reconcile` is called.
+    private(set) var addressBook: AddressBook
 
     /// The members with which the node was first started, or none if it joined.
     var initialMembers: [NodeID] { recorded?.configuration.memberIDs ?? [] }
@@ -42,7 +42,8 @@ struct DataDirectory {
         try WriteAheadLog.removeSpares(disk: disk)
         return DataDirectory(
             storePath: "\(root)/store", logDisk: disk, identity: identity, storage: NodeStorage(configuration),
-            recorded: recorded, isUnused: isUnused)
+            recorded: recorded, isUnused: isUnused,
+            addressBook: AddressBook(node: identity.nodeID, record: AddressRecord(seeds: [:])))
     }
 
     /// Reads the bootstrap record of the directory at `root`, without opening anything for writing.
@@ -90,18 +91,14 @@ struct DataDirectory {
     /// - Throws: `Problem` if they definitely contradict each other.
     mutating func reconcile(_ configuration: ServeConfiguration, replicated: Configuration?) throws -> [String] {
         let wanted = configuration.bootstrap
-        if replicated == nil, !wanted.isJoining, wanted.members.count > 1,
-            let unreachable = wanted.members.first(where: { $0.address == nil })
-        {
-            throw Problem(
-                description: "the address of node \(unreachable.id) is unknown: list every initial member with --peer")
-        }
+        try checkMembers(configuration, replicated: replicated)
+        // This comes first, because the new bootstrap record no longer has the earlier flags.
+        let addresses = try updateAddressRecord(configuration, replicated: replicated)
+        addressBook = AddressBook(node: identity.nodeID, record: addresses, flags: configuration.peerFlags)
         guard let recorded else {
             try write(wanted)
             return []
         }
-        // This comes first, because the new record no longer shows that the node has moved.
-        if !isUnused { try recordMovedPeers(configuration, recorded: recorded, replicated: replicated) }
         if replicated != nil || wanted.isJoining || !configuration.peersWereNamed, let own = wanted.ownAddress,
             let before = recorded.ownAddress, own != before
         {
@@ -113,19 +110,7 @@ struct DataDirectory {
         guard configuration.peersWereNamed || recorded.clusterName.isEmpty else {
             return portMismatchWarnings(configuration)
         }
-        let names = { (members: [BootstrapRecord.Member]) in members.map { "\($0.id)" }.joined(separator: " ") }
-        if let replicated {
-            return try compare(wanted, replicated)
-        }
-        guard recorded.isJoining || isUnused || wanted.members.map(\.id) == recorded.members.map(\.id) else {
-            throw ServeConfiguration.Problem(
-                """
-                --data-dir \(configuration.dataDirectory) was bootstrapped with nodes \(names(recorded.members)), \
-                but --peer lists nodes \(names(wanted.members)); --peer only sets the initial members. Start with \
-                the original members, then use mneme cluster add and mneme cluster remove
-                """,
-                isUsage: false)
-        }
+        if let replicated { return compare(wanted, replicated) }
         // No configuration is replicated yet, so the record can still be corrected.
         guard !recorded.isJoining, wanted != recorded else { return [] }
         try write(wanted)
@@ -138,16 +123,71 @@ struct DataDirectory {
         ]
     }
 
-    private mutating func recordMovedPeers(
-        _ configuration: ServeConfiguration, recorded: BootstrapRecord, replicated: Configuration?
-    ) throws {
-        let stored = try MovedPeers(disk: logDisk)
-        var moved = stored
-        moved.update(
-            listed: configuration.listedPeers, ownAddress: configuration.bootstrap.ownAddress, recorded: recorded,
-            replicated: replicated)
-        if moved != stored { try Self.write(moved.encoded, to: MovedPeers.fileName, disk: logDisk) }
-        movedPeers = moved
+    /// Refuses a `--peer` list that contradicts the members, before anything is written.
+    private func checkMembers(_ configuration: ServeConfiguration, replicated: Configuration?) throws {
+        let wanted = configuration.bootstrap
+        if replicated == nil, !wanted.isJoining, wanted.members.count > 1,
+            let unreachable = wanted.members.first(where: { $0.address == nil })
+        {
+            throw Problem(
+                description: "the address of node \(unreachable.id) is unknown: list every initial member with --peer")
+        }
+        guard let recorded, configuration.peersWereNamed || recorded.clusterName.isEmpty else { return }
+        if let replicated {
+            // A node that is a quorum on its own takes part in every change, so it cannot have missed an added member.
+            guard replicated.hasQuorum(of: { $0 == identity.nodeID }),
+                let stranger = wanted.members.first(where: { replicated.isFree(NodeID($0.id)) })
+            else { return }
+            throw ServeConfiguration.Problem(
+                """
+                --peer lists node \(stranger.id), which was never a member of this cluster; --peer only sets the \
+                initial members. Start node \(stranger.id) with --join and this node without --peer. If this node was \
+                started alone by mistake, give it an empty --data-dir
+                """,
+                isUsage: false)
+        }
+        if recorded.isJoining || isUnused || wanted.members.map(\.id) == recorded.members.map(\.id) { return }
+        let names = { (members: [BootstrapRecord.Member]) in members.map { "\($0.id)" }.joined(separator: " ") }
+        throw ServeConfiguration.Problem(
+            """
+            --data-dir \(configuration.dataDirectory) was bootstrapped with nodes \(names(recorded.members)), \
+            but --peer lists nodes \(names(wanted.members)); --peer only sets the initial members. Start with \
+            the original members, then use mneme cluster add and mneme cluster remove
+            """,
+            isUsage: false)
+    }
+
+    private func updateAddressRecord(
+        _ configuration: ServeConfiguration, replicated: Configuration?
+    ) throws -> AddressRecord {
+        guard let recorded, !isUnused else { return AddressRecord(seeds: configuration.bootstrap.seeds) }
+        let known = replicated ?? recorded.configuration
+        let stored = try AddressRecord(disk: logDisk) ?? AddressRecord(seeds: recorded.seeds)
+        var record = stored
+        try record.migrateMovedFile(disk: logDisk, address: recorded.ownAddress, configuration: known)
+        record.start(identity.nodeID, at: configuration.bootstrap.ownAddress, flags: configuration.peerFlags, in: known)
+        if record != stored { try Self.write(record.encoded, to: AddressRecord.fileName, disk: logDisk) }
+        if try logDisk.exists(AddressRecord.movedFileName) {
+            try logDisk.remove(AddressRecord.movedFileName)
+            try logDisk.syncDirectory()
+        }
+        return record
+    }
+
+    /// Tells the operator of a joint move what the node still contacts, and which members it does not dial.
+    func moveWarnings(replicated: Configuration?) -> [String] {
+        guard addressBook.record.movedTo != nil, let replicated, !addressBook.isCurrent(replicated) else { return [] }
+        var book = addressBook
+        book.follow(replicated)
+        let move =
+            "this node has moved with its peers, and keeps its cluster's webhooks and fleet. If it is a copy for tests "
+            + "and the cluster has either, stop it, and use mneme restore --rehearsal"
+        let unknown = book.peers.sorted().filter { book.addresses(of: $0) == nil }.map(\.rawValue)
+        return [move]
+            + unknown.map {
+                "this node dials node \($0) only once it learns a new address. If that node has not moved, "
+                    + "add --peer \($0)=HOST:PORT"
+            }
     }
 
     /// Warns if the listen port differs from the advertised one. That is correct behind NAT, but otherwise makes the
@@ -164,26 +204,15 @@ struct DataDirectory {
     }
 
     /// Compares `--peer` with the replicated configuration, which alone determines membership, and returns warnings.
-    private func compare(_ wanted: BootstrapRecord, _ replicated: Configuration) throws -> [String] {
+    private func compare(_ wanted: BootstrapRecord, _ replicated: Configuration) -> [String] {
         let nonMembers = wanted.members.filter { !replicated.isMember(NodeID($0.id)) }
-        let isAlone = replicated.hasQuorum { $0 == identity.nodeID }
-        // A node that is a quorum on its own takes part in every change, so it cannot have missed an added member.
-        if let stranger = nonMembers.first(where: { replicated.isFree(NodeID($0.id)) }), isAlone {
-            throw ServeConfiguration.Problem(
-                """
-                --peer lists node \(stranger.id), which was never a member of this cluster; --peer only sets the \
-                initial members. Start node \(stranger.id) with --join and this node without --peer. If this node was \
-                started alone by mistake, give it an empty --data-dir
-                """,
-                isUsage: false)
-        }
         var notes = nonMembers.map { "ignoring node \($0.id) in --peer: it is not a member of the cluster" }
         for member in replicated.members {
             guard let named = wanted.members.first(where: { $0.id == member.id.rawValue })?.address,
                 "\(named)" != member.address
             else { continue }
             let known = member.address.isEmpty ? "no address" : member.address
-            let order = movedPeers.addresses[member.id] == nil ? "first" : "only, since both have moved"
+            let order = addressBook.isCurrent(replicated) ? "first" : "only, since both have moved"
             let (who, then) =
                 member.id == identity.nodeID
                 ? ("this node", "the other nodes will be notified")
