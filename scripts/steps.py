@@ -146,6 +146,9 @@ STEPS = [
         "small-disks-full", "unshare --mount python3 Tests/Integration/Recovery/full_disks.py", Load.EXCLUSIVE,
         requires=NAMESPACES),
     Step(
+        "voters", "unshare --mount python3 -B Tests/Integration/Recovery/voters.py", Load.EXCLUSIVE,
+        requires=NAMESPACES),
+    Step(
         "sqlite-versions", "python3 -B Tests/Integration/Recovery/sqlite_versions.py .build/release/mneme",
         requires=MICROMAMBA),
     Step("first-start", "python3 -B Tests/Integration/Recovery/first_start.py .build/release/mneme $(date +%s)"),

@@ -70,7 +70,7 @@ public struct CoreStatus: Hashable, Sendable {
     public var silentMembers: [NodeID]?
     /// The voters that respond to the leader, but cannot connect to each other. `RaftNode` sets it.
     public var disconnectedPairs: [NodePair] = []
-    /// The applied index of the slowest working voter, or nil if all of them keep up. `RaftNode` sets it.
+    /// The index up to which the voters that lag let writes finish, or nil if all keep up. `RaftNode` sets it.
     public var laggingIndex: LogIndex?
     /// Whether this follower has yet to apply what its leader had applied several seconds ago. `RaftNode` sets it.
     public var isFarBehind = false

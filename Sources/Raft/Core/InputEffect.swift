@@ -21,6 +21,8 @@ public enum Input: Hashable, Sendable {
     /// Transfers leadership to `target`, or to the best voter if nil. Followers forward the request. There is no
     /// response; the caller observes the status.
     case transferLeadership(target: NodeID?)
+    /// The process will end soon. The node hands over leadership if it has it, and accepts no transfer.
+    case stopping
     /// Disk space has become low (true) or recovered (false). While it is low, the node rejects new entries but still
     /// votes and handles messages.
     case storageLow(Bool)

@@ -141,7 +141,7 @@ public struct Heartbeat: Hashable, Sendable {
     public var stalledMembers: [StalledMember] = []
     /// The voters that respond to the leader, but cannot connect to each other. The core ignores it.
     public var disconnectedPairs: [NodePair] = []
-    /// The applied index of the slowest working voter, or nil if all of them keep up. The core ignores it.
+    /// The index up to which the voters that lag let writes finish, or nil if all keep up. The core ignores it.
     public var laggingIndex: LogIndex?
     public init(
         commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateChecksum = .none,

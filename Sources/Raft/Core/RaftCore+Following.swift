@@ -148,7 +148,7 @@ extension RaftCore {
     }
 
     /// Asks the leader to resume sending once this follower has capacity again, instead of waiting for the leader's
-    /// timeout.
+    /// timeout. It runs in every step, because a follower can reject the end of a message and still have capacity.
     mutating func requestRejectedEntries() {
         guard refusedForSpace, !storageIsLow, role == .follower, leader != nil,
             log.bytes(after: applied, through: commit) <= options.unappliedBytesMax / 2

@@ -80,7 +80,6 @@ extension RaftCore {
         applyIssued = max(applyIssued, position.index)
         verified = max(verified, position.index)
         log.evict(through: min(applied, durableIndex), bytesMax: options.tailBytesMax)
-        requestRejectedEntries()
     }
 
     mutating func compacted(through: LogPosition) {

@@ -1,7 +1,9 @@
 // Leadership transfer (thesis §3.10): on request, to a voter with higher priority, or because this node can no longer
 // lead effectively.
 //
-// The leader chooses only a voter that would cut off no other. A named voter must at least reach a majority.
+// **If any voter can work and reaches a majority, writes resume without an operator.** A leader that cannot work hands
+// over to any such voter, and one that can work only to a voter that cuts off no other. A named voter must reach a
+// majority. The simulator's scenario `handover` checks this.
 //
 // Every transfer has a deadline, so that a failed one cannot block writes forever (bug 40 in
 // Tests/bug-catalogue.md), and automatic attempts are rate limited. The leader must not accept proposals
@@ -29,13 +31,17 @@ extension RaftCore {
         startTransfer(to: target, because: .requested)
     }
 
+    mutating func beginStopping() {
+        isStopping = true
+        if role == .leader { startTransfer(to: nil, because: .stopping) }
+    }
+
     /// Starts a transfer. Returns false if there is no suitable target or a transfer is already in progress.
     @discardableResult
     mutating func startTransfer(to wanted: NodeID?, because reason: StepDownReason) -> Bool {
         guard transfer == nil, let target = wanted ?? bestTransferTarget(), target != nodeID,
             configuration.voters.contains(target), let peerIndex = indexOfPeer(target),
-            peers[peerIndex].work.stall == nil,
-            configuration.canElect(target, despite: disconnectedPairs, silent: silentMembers)
+            peers[peerIndex].work.stall == nil, canBeElected(peerAt: peerIndex)
         else { return false }
         let timeoutTicks = options.electionTimeoutTicks + diskAllowanceTicks
         transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(timeoutTicks))
@@ -45,33 +51,50 @@ extension RaftCore {
         return true
     }
 
-    /// Returns the best transfer target, by fewest failed transfers, then highest match index, then highest priority,
-    /// then lowest id. Voters with low disk space would decline, so they are considered only if this node is no longer
-    /// a voter.
+    /// Whether this leader stores and applies writes, and will go on doing so.
+    private var canWork: Bool { ownStatus.isVoter && !isStopping && !storageIsLow && !applyIsOverdue }
+
+    /// Voters with low disk space would decline, so they are considered only if this node is no longer a voter.
     private func bestTransferTarget(where isSuitable: (Int) -> Bool = { _ in true }) -> NodeID? {
-        var best: Int?
-        for peerIndex in peers.indices {
-            guard configuration.voters.contains(peers[peerIndex].peer), isWorking(peerAt: peerIndex),
-                isSuitable(peerIndex), reachesAllVoters(peerAt: peerIndex),
-                !peers[peerIndex].storageIsLow || !ownStatus.isVoter
-            else { continue }
-            guard let other = best else {
-                best = peerIndex
-                continue
-            }
-            if isBetterTarget(peers[peerIndex], than: peers[other]) { best = peerIndex }
+        let candidates = peers.indices.filter { peerIndex in
+            configuration.voters.contains(peers[peerIndex].peer) && isWorking(peerAt: peerIndex)
+                && (!peers[peerIndex].storageIsLow || !ownStatus.isVoter)
+                && canBeElected(peerAt: peerIndex)
+                && (cutOffCount(peerAt: peerIndex) == 0 || !canWork)
+                && isSuitable(peerIndex)
         }
-        return best.map { peers[$0].peer }
+        return candidates.min(by: isBetterTarget).map { peers[$0].peer }
     }
 
-    private func reachesAllVoters(peerAt peerIndex: Int) -> Bool {
-        !disconnectedPairs.contains { $0.contains(peers[peerIndex].peer) }
+    /// Among equal targets, the one with the lowest id is chosen.
+    private func isBetterTarget(_ one: Int, than other: Int) -> Bool {
+        if canCommit(peerAt: one) != canCommit(peerAt: other) { return canCommit(peerAt: one) }
+        if peers[one].failedTransfers != peers[other].failedTransfers {
+            return peers[one].failedTransfers < peers[other].failedTransfers
+        }
+        if cutOffCount(peerAt: one) != cutOffCount(peerAt: other) {
+            return cutOffCount(peerAt: one) < cutOffCount(peerAt: other)
+        }
+        if peers[one].match != peers[other].match { return peers[one].match > peers[other].match }
+        return configuration.priority(of: peers[one].peer) > configuration.priority(of: peers[other].peer)
     }
 
-    private func isBetterTarget(_ one: Progress, than other: Progress) -> Bool {
-        if one.failedTransfers != other.failedTransfers { return one.failedTransfers < other.failedTransfers }
-        if one.match != other.match { return one.match > other.match }
-        return configuration.priority(of: one.peer) > configuration.priority(of: other.peer)
+    func canBeElected(peerAt peerIndex: Int) -> Bool {
+        configuration.canElect(peers[peerIndex].peer, despite: disconnectedPairs, silent: silentMembers)
+    }
+
+    /// Whether the peer reaches a quorum of voters that will store its commands. A vote needs less.
+    private func canCommit(peerAt peerIndex: Int) -> Bool {
+        configuration.hasQuorum { voter in
+            guard let voterIndex = indexOfPeer(voter) else { return !isStopping && !storageIsLow }
+            return isWorking(peerAt: voterIndex) && !peers[voterIndex].storageIsLow
+                && !disconnectedPairs.contains(NodePair(voter, peers[peerIndex].peer))
+        }
+    }
+
+    /// The number of responding voters that would have no leader if this peer led.
+    private func cutOffCount(peerAt peerIndex: Int) -> Int {
+        disconnectedPairs.count { $0.contains(peers[peerIndex].peer) }
     }
 
     /// Sends TimeoutNow once the target has the complete log, which does not grow during a transfer. Called once per
@@ -102,7 +125,7 @@ extension RaftCore {
 
     // MARK: Automatic transfer
 
-    /// Starts a transfer if disk space is low, apply is stalled or a preferred voter is ready. Each attempt can block
+    /// Starts a transfer if this node cannot work, or a preferred voter is ready. Each attempt can block
     /// proposals for an election timeout and the target may decline, so attempts back off exponentially.
     mutating func tickHandover() {
         if nowTicks % UInt64(options.heartbeatTicks) == 0 {
@@ -116,6 +139,7 @@ extension RaftCore {
     }
 
     private func automaticTransfer() -> (target: NodeID, reason: StepDownReason)? {
+        if isStopping { return bestTransferTarget().map { ($0, .stopping) } }
         if storageIsLow { return bestTransferTarget().map { ($0, .lowDiskSpace) } }
         guard applyIsOverdue else { return preferredVoter().map { ($0, .preferredVoter) } }
         let faster = bestTransferTarget { isFasterVoter(peerAt: $0, in: \.delayTicks, than: work.backlog.waitedTicks) }
@@ -138,7 +162,7 @@ extension RaftCore {
         var best: NodeID?
         var bestPriority = configuration.priority(of: nodeID)
         for peerIndex in peers.indices where peers[peerIndex].steadyTicks >= options.electionTimeoutTicks {
-            guard configuration.voters.contains(peers[peerIndex].peer), reachesAllVoters(peerAt: peerIndex) else {
+            guard configuration.voters.contains(peers[peerIndex].peer), cutOffCount(peerAt: peerIndex) == 0 else {
                 continue
             }
             let priority = configuration.priority(of: peers[peerIndex].peer)
@@ -152,12 +176,11 @@ extension RaftCore {
 
     // MARK: The target
 
-    /// Campaigns immediately, skipping PreVote because the leader requested the election. A node with low disk space
-    /// declines, because it would have to reject every proposal.
+    /// Campaigns immediately, skipping PreVote because the leader requested the election. A node that is stopping or
+    /// has low disk space declines, because it would not serve.
     mutating func receiveTimeoutNow(_ message: Message) {
-        guard message.term == term, role == .follower, leader == message.from, isPromotable, !storageIsLow else {
-            return
-        }
+        guard message.term == term, role == .follower, leader == message.from else { return }
+        guard isPromotable, !storageIsLow, !isStopping else { return }
         campaign(isTransfer: true)
     }
 }

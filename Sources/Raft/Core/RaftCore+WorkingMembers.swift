@@ -8,11 +8,12 @@ public enum Stall: UInt8, Sendable, CaseIterable {
     /// A write to its log has not completed for `CoreOptions.stallTicks`.
     case log = 1
     /// It has applied no entry for that long although some are waiting, or is a follower that applies them that late.
+    /// A follower also reports this or `replication` while it refuses reads (`CoreStatus.isFarBehind`).
     case apply = 2
     /// It needs a snapshot, or stores entries that much later than the leader appends them, and is not still joining.
     case replication = 3
-    /// It is a follower whose disk is too full for commands. This is only reported, because it still stores the entries
-    /// of elections and membership changes.
+    /// Its disk is too full for commands. This is only reported, because it still stores the entries of elections and
+    /// membership changes.
     case space = 4
 }
 
@@ -33,7 +34,7 @@ public struct WorkReport: Hashable, Sendable {
     /// How long entries have lately waited to be applied.
     public var applyTicks: UInt32
     public var stall: Stall?
-    /// Whether it has recently given up leadership for being slow, so that its priority does not count.
+    /// Whether it is stopping or has recently given up leadership for being slow, so that its priority does not count.
     public var hasResigned: Bool
     public init(writeTicks: UInt32 = 0, applyTicks: UInt32 = 0, stall: Stall? = nil, hasResigned: Bool = false) {
         self.writeTicks = writeTicks
@@ -44,6 +45,19 @@ public struct WorkReport: Hashable, Sendable {
 
     /// The slower of the two.
     var delayTicks: UInt32 { max(writeTicks, applyTicks) }
+}
+
+/// The leader's view of one voter, from which it sets the pace of large writes.
+package struct VoterWork {
+    /// The last index that is durable there.
+    package var stored: LogIndex
+    /// False while it needs a snapshot or disk space.
+    package var takesEntries: Bool
+    /// How long it has been silent or its log writes have lately taken, whichever is longer.
+    package var delayTicks: Int
+    /// Whether entries wait half an election timeout or longer to be stored and applied there.
+    package var isLagging: Bool
+    package var isWorking: Bool
 }
 
 /// The timers of this node's own work.
@@ -110,7 +124,7 @@ extension RaftCore {
         return work.backlog.waitedTicks >= 4 * writeTicks
     }
 
-    var hasResigned: Bool { nowTicks < work.pauseEndTicks }
+    var hasResigned: Bool { isStopping || nowTicks < work.pauseEndTicks }
 
     /// Starts the pause in which this node leaves leadership to others. It doubles unless the last one is long past.
     mutating func resign() {
@@ -155,6 +169,7 @@ extension RaftCore {
         !peers[peerIndex].isLearner && peers[peerIndex].departure == nil && isWorking(peerAt: peerIndex)
             && Self.speedupMin * Int(max(delay(peers[peerIndex].work), delay(peers[peerIndex].slowestWork))) <= ticks
             && peers[peerIndex].storing.waitedTicks < options.electionTimeoutTicks
+            && canBeElected(peerAt: peerIndex)
     }
 
     /// Leader only: the members that have not responded for an election timeout, or not yet in this term.
@@ -162,21 +177,28 @@ extension RaftCore {
         peers.indices.filter { peers[$0].departure == nil && isSilent(peerAt: $0) }.map { peers[$0].peer }
     }
 
-    /// Leader only: the working voters whose entries wait half an election timeout or longer to be stored and applied.
-    /// They can include the leader.
-    public var laggingVoters: [NodeID] {
+    /// Leader only: what it knows of the work of a voter, which may be the leader itself.
+    package func work(ofVoter voter: NodeID) -> VoterWork {
         let delayTicksMin = options.electionTimeoutTicks / 2
-        var lagging = ownStall == nil && work.backlog.recentTicks >= delayTicksMin ? [nodeID] : []
-        for peerIndex in peers.indices where !peers[peerIndex].isLearner && !peers[peerIndex].storageIsLow {
-            let delayTicks = peers[peerIndex].storing.lagTicks + Int(peers[peerIndex].work.applyTicks)
-            if delayTicks >= delayTicksMin, isWorking(peerAt: peerIndex) { lagging.append(peers[peerIndex].peer) }
+        guard let peerIndex = indexOfPeer(voter) else {
+            return VoterWork(
+                stored: durableIndex, takesEntries: true, delayTicks: work.write.recentTicks,
+                isLagging: work.backlog.recentTicks >= delayTicksMin, isWorking: ownStall == nil)
         }
-        return lagging
+        let report = peers[peerIndex].work
+        return VoterWork(
+            stored: peers[peerIndex].match,
+            takesEntries: peers[peerIndex].state != .snapshot && !peers[peerIndex].storageIsLow,
+            delayTicks: max(peers[peerIndex].silentTicks, Int(report.writeTicks)),
+            isLagging: peers[peerIndex].storing.lagTicks + Int(report.applyTicks) >= delayTicksMin,
+            isWorking: isWorking(peerAt: peerIndex) && !peers[peerIndex].storageIsLow)
     }
 
     /// Leader only: the members that respond but are not working, which can include the leader.
     public var stalledMembers: [StalledMember] {
-        var stalled = ownStall.map { [StalledMember(id: nodeID, cause: $0)] } ?? []
+        // A sole voter reports its disk only as a problem of storage.
+        let ownShortage: Stall? = storageIsLow && configuration.voters.count > 1 ? .space : nil
+        var stalled = (ownStall ?? ownShortage).map { [StalledMember(id: nodeID, cause: $0)] } ?? []
         for peerIndex in peers.indices where peers[peerIndex].departure == nil && !isSilent(peerAt: peerIndex) {
             let shortage: Stall? = peers[peerIndex].storageIsLow ? .space : nil
             guard let cause = stall(ofPeerAt: peerIndex) ?? shortage else { continue }

@@ -59,6 +59,8 @@ public struct RaftCore: Sendable {
     /// when it has capacity.
     package internal(set) var refusedForSpace = false
     package internal(set) var storageIsLow = false
+    /// See `Input.stopping`.
+    var isStopping = false
     /// See `Input.disconnected`.
     package private(set) var disconnectedPairs: [NodePair] = []
     /// How many more small entries this follower accepts although its disk space is low
@@ -173,6 +175,7 @@ public struct RaftCore: Sendable {
         case .leaderLeaseRead(let read): enqueueLeaderLeaseRead(read)
         case .clock(let nanoseconds): updateClock(nanoseconds)
         case .transferLeadership(let target): transferLeadership(to: target)
+        case .stopping: beginStopping()
         case .storageLow(let isLow): storageChanged(isLow: isLow)
         case .disconnected(let pairs): disconnectedPairs = pairs
         case .persisted(let sequence): writeCompleted(sequence)
@@ -186,6 +189,7 @@ public struct RaftCore: Sendable {
 
     private mutating func finish(into effects: inout [Effect]) {
         if role == .leader { lead() } else { requestReadIndex() }
+        requestRejectedEntries()
         releaseLeaderLeaseReads()
         flushWrites()
         issueApply()
@@ -274,13 +278,11 @@ public struct RaftCore: Sendable {
         applied = index
         history.prune(through: index)
         log.evict(through: min(applied, durableIndex), bytesMax: options.tailBytesMax)
-        requestRejectedEntries()
     }
 
     private mutating func storageChanged(isLow: Bool) {
         if isLow != storageIsLow { graceEntries = isLow ? options.graceEntriesMax : 0 }
         storageIsLow = isLow
-        requestRejectedEntries()
     }
 
     /// Picks a random election timeout from [T, 2T). Lower priority and low disk space each add T, so that a more

@@ -7,5 +7,6 @@ public enum StepDownReason: Hashable, Sendable {
     case lowDiskSpace
     case preferredVoter
     case requested
+    case stopping
     case removed
 }

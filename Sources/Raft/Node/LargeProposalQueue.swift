@@ -1,4 +1,4 @@
-/// The large proposals that a leader holds back until the working voters have applied the earlier ones.
+/// The large proposals that a leader holds back until the voters' `Pace` has passed the earlier ones.
 ///
 /// A read waits for every entry before it. Each node admits one large write whatever its size, and cannot know what the
 /// others admit at the same moment, so only the leader can keep them from entering the log together. To the core, a held
@@ -16,7 +16,7 @@ struct LargeProposalQueue {
     private static let bytesMin = 128 << 10
     /// Two entries always fit, so that one is replicated while the other is applied. More fit within these bytes.
     private static let unappliedBytesMax = 1 << 20
-    /// The write's timeout is running. Only a slow majority holds it this long.
+    /// The write's timeout is running. Only a slow majority holds it this long, or a voter that needs seconds for each.
     private static let holdNanosecondsMax: UInt64 = 3_000_000_000
 
     private var held: [Held] = []
@@ -39,7 +39,7 @@ struct LargeProposalQueue {
     }
 
     /// Removes the oldest proposal if it fits into the log, or if it or a later one may wait no longer.
-    /// - Parameter applied: The index that all working voters have applied, or nil if this node no longer leads.
+    /// - Parameter applied: The index that the pace has reached, or nil if this node no longer leads.
     mutating func next(applied: LogIndex?, nowNanoseconds: UInt64) -> Held? {
         unapplied.removeAll { $0.index <= applied ?? $0.index }
         guard let first = held.first else { return nil }

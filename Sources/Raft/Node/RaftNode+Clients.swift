@@ -58,9 +58,11 @@ extension RaftNode {
     /// The core's status at its last tick or role change. Thread-safe.
     public var status: CoreStatus { statusCell.withLock { $0.core } }
 
-    /// Fetches the core's current status. `complete` runs on the core queue.
-    public func currentStatus(_ complete: @escaping @Sendable (CoreStatus) -> Void) {
-        queues.core.submit { [self] in complete(statusOnCoreQueue) }
+    /// Fetches the core's current status from the core queue.
+    public func currentStatus() async -> CoreStatus {
+        await withCheckedContinuation { continuation in
+            queues.core.submit { [self] in continuation.resume(returning: statusOnCoreQueue) }
+        }
     }
 
     /// The core's current status. Read it only on the core queue, or between events in the single-threaded simulator.
@@ -77,7 +79,7 @@ extension RaftNode {
             status.stalledMembers = heartbeat.stalledMembers
             status.disconnectedPairs = heartbeat.disconnectedPairs
             status.laggingIndex = heartbeat.laggingIndex
-            status.isFarBehind = status.applied < appliedByLeader.value
+            status.isFarBehind = isFarBehindOnCoreQueue
         }
         return status
     }

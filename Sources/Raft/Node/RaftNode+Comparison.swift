@@ -23,6 +23,7 @@ extension RaftNode {
             message.body = .heartbeat(heartbeat)
         case .heartbeatReply(var reply):
             reply.state = comparison.reported
+            reply.work.stall = reply.work.stall ?? causeOfRefusals
             reply.disconnectedPeers = transport.disconnectedPeers
             message.body = .heartbeatReply(reply)
         default:

@@ -32,6 +32,9 @@ extension RaftNode {
         put(.input(.transferLeadership(target: target)))
     }
 
+    /// Announces that the process will end. A leader starts to hand over, which the status shows.
+    public func beginStopping() { put(.input(.stopping)) }
+
     /// Reports that disk space has become low or has recovered.
     public func storageLow(_ isLow: Bool) {
         put(.input(.storageLow(isLow)))

@@ -30,7 +30,7 @@ extension RaftNode {
     }
 
     private func submitLargeProposals() {
-        let applied = leadsOtherVoters ? indexAppliedByWorkingVoters : nil
+        let applied = leadsOtherVoters ? pacedIndex : nil
         while let next = largeProposals.next(applied: applied, nowNanoseconds: clock.monotonicNanoseconds()) {
             let before = core.log.lastIndex
             if var message = next.forward {

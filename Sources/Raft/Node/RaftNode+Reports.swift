@@ -15,7 +15,7 @@ extension RaftNode {
     private func reportLeadership(from old: CoreStatus, to new: CoreStatus) {
         if old.role == .leader, new.role != .leader {
             let reason = core.stepDownReason
-            let isPlanned = [.requested, .preferredVoter, .removed].contains(reason)
+            let isPlanned = [.requested, .stopping, .preferredVoter, .removed].contains(reason)
             gauges.problems.log("stepped down as leader of term \(old.term.rawValue): \(reason.text)", !isPlanned)
         } else if let leader = old.leader, new.leader == nil, new.term == old.term {
             gauges.problems.log("no heartbeat from node \(leader.rawValue), leader of term \(old.term.rawValue)", true)
@@ -57,6 +57,7 @@ extension StepDownReason {
         case .lowDiskSpace: "this node's disk is nearly full"
         case .preferredVoter: "a voter of higher priority is ready"
         case .requested: "a transfer was requested"
+        case .stopping: "this node is stopping"
         case .removed: "this node is no longer a voter"
         }
     }

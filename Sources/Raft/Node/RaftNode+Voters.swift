@@ -1,28 +1,33 @@
-// What each node knows about the other voters: which of them cannot connect to each other, and how far the slowest has
-// applied the log. Followers report in their heartbeat replies, and the leader sums that up in its heartbeats.
+// What each node knows about how far the voters have applied the log. Followers report in their heartbeat replies, and
+// the leader announces the resulting `Pace` in its heartbeats.
 //
-// **A minority never makes the majority wait for more than about a second.** A voter sets the pace of large writes only
-// while it has applied what a majority had applied a second ago. One that falls further behind, for whatever reason, is
-// left to catch up, and soon refuses the reads that would wait for that.
+// **A voter that refuses reads is named.** The follower alone decides that it is too far behind, and both refuses and
+// reports by that one decision.
 //
 // It decides only what is reported and when large writes enter the log. Safety must never depend on it.
 
-/// A caller that waits for the working voters to apply an entry.
+/// A caller that waits for the pace to reach an entry.
 struct VoterWaiter: Sendable {
     var index: LogIndex
     var complete: @Sendable () -> Void
 }
 
 extension RaftNode {
-    /// How long a voter that has returned may take to connect to the others: the longest delay before a dial, and that dial.
-    private static let reconnectionNanoseconds: UInt64 = 2_000_000_000
-
-    static let paceDelayNanoseconds: UInt64 = 1_000_000_000
     /// A read on a follower that is this far behind its leader would hardly meet its timeout.
     static let farBehindNanoseconds: UInt64 = 3_000_000_000
 
     /// `CoreStatus.isFarBehind`, without a copy of the status. Thread-safe.
     public var isFarBehind: Bool { statusCell.withLock { $0.core.isFarBehind } }
+
+    var isFarBehindOnCoreQueue: Bool { core.role == .follower && core.applied < appliedByLeader.value }
+
+    /// What a follower reports while it is far behind. That is expected of a joining one, and a full disk is named anyway.
+    var causeOfRefusals: Stall? {
+        guard isFarBehindOnCoreQueue, !core.storageIsLow, core.configuration.member(nodeID)?.isJoining == false else {
+            return nil
+        }
+        return core.durableIndex < appliedByLeader.value ? .replication : .apply
+    }
 
     /// Call it with every tick.
     func recordProgress() {
@@ -31,9 +36,16 @@ extension RaftNode {
         appliedByMajority.record(core.role == .leader ? indexAppliedByMajority : .zero, nowNanoseconds: now)
         let heartbeat = core.role == .follower ? lastHeartbeat?.body : nil
         appliedByLeader.record(heartbeat?.state.index ?? .zero, nowNanoseconds: now)
+        for voter in core.configuration.voters where core.role == .leader {
+            let work = core.work(ofVoter: voter)
+            let report = Pace.Report(
+                stored: work.stored, applied: appliedIndex(of: voter), takesEntries: work.takesEntries,
+                delayNanoseconds: UInt64(work.delayTicks) * options.tickNanoseconds)
+            if report.applied > .zero { pace.record(report, of: voter, nowNanoseconds: now) }
+        }
     }
 
-    /// Calls `complete` as soon as no working voter lags below `index`, which is usually at once. Thread-safe.
+    /// Calls `complete` as soon as no lagging voter holds the pace below `index`, which is usually at once. Thread-safe.
     public func waitForLaggingVoters(toApply index: LogIndex, _ complete: @escaping @Sendable () -> Void) {
         let isWaiting = statusCell.withLock { published in
             guard published.core.isLagging(below: index) else { return false }
@@ -53,55 +65,21 @@ extension RaftNode {
         for waiter in released { waiter.complete() }
     }
 
-    /// Leader only: the members that do not respond, and the voters that respond but cannot connect to each other.
-    ///
-    /// A voter that has just returned may reach the leader before it reaches the others. It still counts as silent then,
-    /// so that its restart does not look like a fault of the network.
-    var connectivity: (silent: [NodeID], disconnected: [NodePair]) {
-        let pairs = reportedPairs
-        guard !pairs.isEmpty else { return (core.silentMembers, []) }
-        let now = clock.monotonicNanoseconds()
-        let returning = core.configuration.memberIDs.filter { node in
-            lastSilenceNanoseconds[node].map { now < $0 + Self.reconnectionNanoseconds } == true
-                && pairs.contains { $0.contains(node) }
-        }
-        return ((core.silentMembers + returning).sorted(), pairs.filter { !returning.contains(where: $0.contains) })
+    /// Leader only: the pace of the voters that lag, or nil if none does. No minority holds it back for over a second.
+    var laggingIndex: LogIndex? {
+        let lagging = core.configuration.voters.filter { core.work(ofVoter: $0).isLagging }
+        return lagging.compactMap(pacedIndex(of:)).min().map { max($0, appliedByMajority.value) }
     }
 
-    func recordSilence(in status: CoreStatus) {
-        for peer in status.peers where peer.silentTicks >= core.options.electionTimeoutTicks {
-            lastSilenceNanoseconds[peer.peer] = clock.monotonicNanoseconds()
-        }
-    }
+    /// Leader only: the pace of all voters.
+    var pacedIndex: LogIndex? { core.configuration.voters.compactMap(pacedIndex(of:)).min() }
 
-    /// A report by either side is enough, because an election needs both directions.
-    var reportedPairs: [NodePair] {
-        guard lastReplies.values.contains(where: { !$0.disconnectedPeers.isEmpty }) else { return [] }
-        let silent = core.silentMembers
-        func isRespondingVoter(_ node: NodeID) -> Bool {
-            node != nodeID && core.configuration.isVoter(node) && !silent.contains(node)
-        }
-        var pairs: [NodePair] = []
-        for (reporter, reply) in lastReplies where isRespondingVoter(reporter) {
-            for peer in reply.disconnectedPeers where peer != reporter && isRespondingVoter(peer) {
-                if !pairs.contains(NodePair(reporter, peer)) { pairs.append(NodePair(reporter, peer)) }
-            }
-        }
-        return pairs.sorted()
-    }
-
-    /// Leader only: the applied index of the slowest voter that lags.
-    var laggingIndex: LogIndex? { lowestAppliedIndex(of: core.laggingVoters) }
-
-    /// Leader only: the index that all working voters which set the pace have applied.
-    var indexAppliedByWorkingVoters: LogIndex? {
-        let faulty = core.silentMembers + core.stalledMembers.map(\.id)
-        return lowestAppliedIndex(of: core.configuration.voters.filter { !faulty.contains($0) })
-    }
-
-    /// Leaves out the voters that no longer set the pace, and those that have reported no index yet.
-    private func lowestAppliedIndex(of voters: [NodeID]) -> LogIndex? {
-        voters.map(appliedIndex).filter { $0 > .zero && $0 >= appliedByMajority.value }.min()
+    /// Returns nil for a voter that sets no pace. A working voter of the fastest majority does, however slow it is.
+    private func pacedIndex(of voter: NodeID) -> LogIndex? {
+        let applied = appliedIndex(of: voter)
+        if let index = pace.index(of: voter) { return max(index, applied) }
+        return applied > .zero && applied >= indexAppliedByMajority && core.work(ofVoter: voter).isWorking
+            ? applied : nil
     }
 
     private var indexAppliedByMajority: LogIndex {

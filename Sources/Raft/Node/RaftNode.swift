@@ -65,8 +65,9 @@ public final class RaftNode: @unchecked Sendable {
     private(set) var lastReplies: [NodeID: HeartbeatReply] = [:]
     /// On the leader, when each follower was last silent for an election timeout.
     var lastSilenceNanoseconds: [NodeID: UInt64] = [:]
-    /// On the leader, the index that a voter must have applied to set the pace.
-    var appliedByMajority = DelayedIndex(delayNanoseconds: RaftNode.paceDelayNanoseconds)
+    var pace = Pace()
+    /// On the leader, the index up to which no write waits for a minority any longer.
+    var appliedByMajority = DelayedIndex(delayNanoseconds: Pace.patienceNanoseconds)
     /// On a follower, the index below which it is far behind.
     var appliedByLeader = DelayedIndex(delayNanoseconds: RaftNode.farBehindNanoseconds)
     var nextReclaimNanoseconds: UInt64 = 0
@@ -335,6 +336,7 @@ public final class RaftNode: @unchecked Sendable {
             logWork.append(.persist(request))
         case .apply(let entries):
             for entry in entries where entry.kind == .configuration { committed(entry) }
+            pace.recordCommitted(entries)
             applyWork.append(.entries(entries))
         case .readReady(let reads, let index):
             if waiters.readReady(reads, index: index) { applyWork.append(.hurry) }
@@ -356,6 +358,7 @@ public final class RaftNode: @unchecked Sendable {
             }
             compactionFloor.hold(sender.heldIndex)
             lastReplies = [:]
+            pace.forgetVoters()
             largeProposals.forgetAppends()
             lastRole = role
             lastTerm = term

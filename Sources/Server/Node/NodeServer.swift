@@ -249,13 +249,17 @@ public final class NodeServer: Sendable {
         }
     }
 
-    /// Keeps serving until load balancers have seen `/readyz` fail. A leader hands over first, to spare an election.
+    /// Keeps serving until load balancers have seen `/readyz` fail, and until a leader has handed over. That spares an
+    /// election, which broken links between the others could prevent. The transfer has a deadline.
     private func drain(_ node: RaftNode) async throws {
-        guard configuration.shutdownDelay > .zero else { return }
-        logger.info("no longer ready; serving for \(configuration.shutdownDelay) more")
-        let status = node.status
-        if status.role == .leader, status.configuration.voters.count > 1 { node.transferLeadership(to: nil) }
-        try await Task.sleep(for: configuration.shutdownDelay)
+        node.beginStopping()
+        if configuration.shutdownDelay > .zero {
+            logger.info("no longer ready; serving for \(configuration.shutdownDelay) more")
+            try await Task.sleep(for: configuration.shutdownDelay)
+        }
+        while await node.currentStatus().isTransferring {
+            try await Task.sleep(for: .milliseconds(configuration.tickMilliseconds))
+        }
     }
 
     /// Stops a removed node after one election timeout. The delay lets the last commit reach the other members, and

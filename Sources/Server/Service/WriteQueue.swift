@@ -13,8 +13,8 @@ import Synchronization
 /// In a fleet, a write is parsed first to find its shard, and waits only there. A request of several commands waits
 /// before the first.
 ///
-/// While a voter is more than half an election timeout behind, a write keeps its room until that voter has applied it
-/// too, or has fallen a second behind the majority. One write always fits on each node. The leader spaces those out for
+/// While a voter is more than half an election timeout behind, a write keeps its room until that voter's pace
+/// has reached it, or for a second. One write always fits on each node. The leader spaces those out for
 /// up to 3 s, so a small request usually waits behind at most two.
 public final class WriteQueue: Sendable {
     private struct Waiter {

@@ -20,7 +20,7 @@ extension Scenario {
         }
     }
 
-    private static func name(_ base: String, nodes: Int) -> String { nodes == 3 ? base : "\(base)-\(nodes)" }
+    static func name(_ base: String, nodes: Int) -> String { nodes == 3 ? base : "\(base)-\(nodes)" }
 
     private static func allSlow(nodes: Int) -> Scenario {
         Scenario(
@@ -101,6 +101,8 @@ extension Scenario {
         prepare: realTimeouts()
     ) { fixture in
         let leader = try fixture.leader()
+        // A follower that had yet to apply the leader's last entry would be behind, and rightly be named.
+        fixture.advance(timeouts: 1)
         fixture.expectElections(atMost: 0) {
             for node in fixture.nodes { fixture.cluster.stall(node, .apply, forNanoseconds: 4_000_000_000) }
             fixture.expectProgress(on: fixture.nodes, seconds: 8)

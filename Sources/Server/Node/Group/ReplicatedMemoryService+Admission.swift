@@ -39,11 +39,13 @@ extension ReplicatedMemoryService {
         return .unavailable(reason: "this node's disk is stalled, and nothing was written; try another node")
     }
 
-    /// Ends the turn of a write that this node has applied, once the voters that lag have applied it too. The faster
-    /// nodes would otherwise keep admitting writes, and the reads of the slowest would wait behind all of them.
+    /// Ends the turn of a write that this node has applied, once the pace of the voters that lag has reached it. The
+    /// faster nodes would otherwise keep admitting writes, and the reads of the slowest would wait behind all of them.
     func end(_ turn: WriteTurn, appliedAt index: LogIndex) {
         guard let kept = turn.detach() else { return }
-        node.waitForLaggingVoters(toApply: index) { kept.end(appliedAt: .now) }
+        let applied = ContinuousClock.now
+        // This wait ends after a second, which alone would keep the share as it is. Counted twice, it halves the share.
+        node.waitForLaggingVoters(toApply: index) { kept.end(appliedAt: applied + (.now - applied) * 2) }
     }
 
     /// Keeps the room of a write that has timed out until it has been applied or lost. A command without effect follows

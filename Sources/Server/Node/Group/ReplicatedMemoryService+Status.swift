@@ -49,9 +49,7 @@ extension ReplicatedMemoryService {
     func status() async -> NodeStatus {
         // Read the applied index first, so that the commit index read afterwards is never lower.
         let applied = store.applied()
-        let core = await withCheckedContinuation { continuation in
-            node.currentStatus { continuation.resume(returning: $0) }
-        }
+        let core = await node.currentStatus()
         let membership = MembershipState(core, tickMilliseconds: context.tickMilliseconds, sites: store.sites())
         let view = membership.view(clusterName: context.clusterName, nodeID: context.nodeID)
         let own = NodeID(context.nodeID)

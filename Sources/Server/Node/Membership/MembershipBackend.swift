@@ -28,9 +28,7 @@ struct NodeMembershipBackend: MembershipBackend {
     private static let pauseNanoseconds: UInt64 = 20_000_000
 
     func membershipState() async -> MembershipState {
-        let core = await withCheckedContinuation { continuation in
-            node.currentStatus { continuation.resume(returning: $0) }
-        }
+        let core = await node.currentStatus()
         var state = MembershipState(core, tickMilliseconds: tickMilliseconds, sites: store.sites())
         state.hasCurrentAddresses = addressBook.isCurrent(core.configuration)
         return state

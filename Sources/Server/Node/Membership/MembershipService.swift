@@ -214,6 +214,8 @@ struct MembershipService: ClusterService {
             throw .conflict(
                 "to: node \(target.rawValue) cannot reach a majority, so it cannot become the leader: \(faults)")
         }
+        // A leader that is not working hands over to any voter with a majority.
+        if state.isWorking(leader) == false { return }
         let candidates = state.configuration.voters.filter { $0 != leader && state.isWorking($0) != false }
         if candidates.contains(where: { voter in !state.disconnected.contains { $0.contains(voter) } }) { return }
         throw .conflict("node \(leader.rawValue) stays the leader, since any other would cut off a voter: \(faults)")
