@@ -264,7 +264,7 @@ let faultInjection: [Target] = [
         name: "HistoryCheckers", dependencies: ["JSON", "SimulationCheckers"], path: "jepsen-like/Checkers/History"),
     .target(name: "InvariantCheckers", dependencies: ["RaftCore"], path: "jepsen-like/Checkers/Invariants"),
     .target(
-        name: "Simulator", dependencies: ["InvariantCheckers", "Raft", "SimulationCheckers"],
+        name: "Simulator", dependencies: ["InvariantCheckers", "Raft", "SimulationCheckers", "TextFormats"],
         path: "jepsen-like/Simulator", exclude: ["Gossip", "Store"]),
     .target(
         name: "GossipSimulation", dependencies: ["Gossip", "RaftCore", "StateMachine"],

@@ -5,7 +5,8 @@ import Testing
 @Suite struct SlowNodeTests {
     @Test(arguments: [
         "slow-disks", "slow-election", "slow-voters", "slow-apply", "hung-members", "hung-spare", "slow-spare",
-        "full-spare", "slow-favourite", "relapsing-favourite", "narrow-link",
+        "full-spare", "slow-favourite", "relapsing-favourite", "narrow-link", "addresses", "pacing", "handover",
+        "handover-5",
     ])
     func `the cluster makes progress and reports the truth`(name: String) throws {
         let scenario = try #require(Scenario.all.first { $0.name == name })

@@ -99,7 +99,7 @@ public final class SimulatedNode: @unchecked Sendable {
         try beginRun(incarnation: identity.incarnation)
         let kinds: [VirtualTime.Kind] = [.core, .log, .apply, .background]
         let lanes = kinds.map { VirtualQueue(time: cluster.time, kind: $0, node: id, latency: latency) }
-        let transport = VirtualTransport(network: cluster.network, start: startCount)
+        let transport = VirtualTransport(network: cluster.network, node: id, start: startCount)
         let node = RaftNode(
             started: started, nodeID: id, configuration: cluster.initialConfiguration(for: id), coreOptions: core,
             options: options.node,

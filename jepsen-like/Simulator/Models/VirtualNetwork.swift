@@ -15,13 +15,22 @@ public final class VirtualNetwork: @unchecked Sendable {
         var clogEndsNanoseconds: UInt64 = 0
         var cloggedMessages = 0
         var lastDeliveryNanoseconds: UInt64 = 0
+        var cutAtNanoseconds: UInt64 = 0
+        /// The rate for entries and snapshots, or nil for no limit, and when the last of those has been sent.
+        var bytesPerSecond: Int?
+        var busyUntilNanoseconds: UInt64 = 0
     }
+
+    /// A real node reports a link after four pings without an answer.
+    private static let detectionNanoseconds: UInt64 = 4_000_000_000
 
     private let time: VirtualTime
     private var random: SplitMix64
     public var model: NetworkModel
     private var links: [Link]
     private var receivers: [(@Sendable (RaftMessage) -> Void)?]
+    /// The nodes that have a receiver, in ascending order.
+    private var attached: [NodeID] = []
     private struct InFlightMessage {
         var message: RaftMessage
         var generation: Int
@@ -60,12 +69,32 @@ public final class VirtualNetwork: @unchecked Sendable {
     func attach(_ node: NodeID, _ receive: @escaping @Sendable (RaftMessage) -> Void) {
         precondition(node.rawValue <= Self.nodeIDMax, "\(node) has no place in the network")
         receivers[Int(node.rawValue)] = receive
+        attached = Set(attached + [node]).sorted()
     }
-    func detach(_ node: NodeID) { receivers[Int(node.rawValue)] = nil }
+    func detach(_ node: NodeID) {
+        receivers[Int(node.rawValue)] = nil
+        attached.removeAll { $0 == node }
+    }
 
     // MARK: Faults
 
-    public func cut(from: NodeID, to: NodeID) { links[linkIndex(from, to)].isCut = true }
+    public func cut(from: NodeID, to: NodeID) {
+        guard !isCut(from: from, to: to) else { return }
+        links[linkIndex(from, to)].isCut = true
+        links[linkIndex(from, to)].cutAtNanoseconds = time.nowNanoseconds
+    }
+    /// Limits the rate of a link. Short messages overtake the others, as in a `SendQueue`.
+    func limit(from: NodeID, to: NodeID, bytesPerSecond: Int) {
+        links[linkIndex(from, to)].bytesPerSecond = bytesPerSecond
+    }
+    /// The running nodes whose link with `node` has been cut for long enough to be noticed.
+    func disconnectedPeers(of node: NodeID) -> [NodeID] {
+        attached.filter { peer in
+            [links[linkIndex(node, peer)], links[linkIndex(peer, node)]].contains {
+                $0.isCut && time.nowNanoseconds - $0.cutAtNanoseconds >= Self.detectionNanoseconds
+            }
+        }
+    }
     public func reconnect(from: NodeID, to: NodeID) { links[linkIndex(from, to)].isCut = false }
     public func isCut(from: NodeID, to: NodeID) -> Bool { links[linkIndex(from, to)].isCut }
     /// Cuts the links between `node` and each of `others` in both directions.
@@ -110,6 +139,7 @@ public final class VirtualNetwork: @unchecked Sendable {
             droppedCount += 1
             return
         }
+        if let rate = links[link].bytesPerSecond { return send(message, over: link, at: rate, start: start) }
         var delivery = time.nowNanoseconds &+ delay()
         if links[link].clogEndsNanoseconds > time.nowNanoseconds {
             links[link].cloggedMessages += 1
@@ -135,6 +165,22 @@ public final class VirtualNetwork: @unchecked Sendable {
         push(
             carried, start: start,
             at: delivery &+ (isLate ? random.between(1, model.lateDuplicateNanosecondsMax) : delay()))
+    }
+
+    private func send(_ message: RaftMessage, over link: Int, at bytesPerSecond: Int, start: UInt64) {
+        var message = message
+        var departure = time.nowNanoseconds
+        switch message.body {
+        case .append, .forward, .snapshotChunk, .timeoutNow:
+            departure = max(departure, links[link].busyUntilNanoseconds)
+            departure += UInt64(MessageCodec.encodedBytes(message) * 1_000_000_000 / bytesPerSecond)
+            links[link].busyUntilNanoseconds = departure
+        case .heartbeat(var heartbeat) where links[link].busyUntilNanoseconds >= departure:
+            heartbeat.sent = .zero
+            message.body = .heartbeat(heartbeat)
+        default: break
+        }
+        push(throughWireFormat(message), start: start, at: departure + model.delayNanosecondsMin)
     }
 
     private func isLost(_ message: RaftMessage) -> Bool {
@@ -186,15 +232,18 @@ public final class VirtualNetwork: @unchecked Sendable {
 final class VirtualTransport: Transport, @unchecked Sendable {
     // Sendable: only used on the simulation thread.
     private let network: VirtualNetwork
+    private let node: NodeID
     private let start: UInt64
     private var isAlive = true
-    init(network: VirtualNetwork, start: UInt64) {
+    init(network: VirtualNetwork, node: NodeID, start: UInt64) {
         self.network = network
+        self.node = node
         self.start = start
     }
     func send(_ message: RaftMessage) {
         if isAlive { network.send(message, start: start) }
     }
+    var disconnectedPeers: [NodeID] { network.disconnectedPeers(of: node) }
     func flush() {}
     func end() { isAlive = false }
 }

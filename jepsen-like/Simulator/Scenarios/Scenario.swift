@@ -1,6 +1,6 @@
 import Raft
 
-/// A scripted test on a small cluster. The seed determines delays and clocks, but the steps are always the same.
+/// A scripted test on a small cluster. The seed determines delays and clocks, and in `invariants` also the steps.
 public struct Scenario: Sendable {
     public var name: String
     /// One sentence that states the property under test.
@@ -13,7 +13,7 @@ public struct Scenario: Sendable {
     var runsCheckers = true
 
     public static let all: [Scenario] =
-        leadership + leases + flow + storage + copies + neighbours + slowDisks + slowLinks
+        leadership + leases + flow + storage + copies + neighbours + slowDisks + slowLinks + invariants
 
     /// Runs the scenario with one seed. `trace` receives each line of the trace.
     public func run(seed: UInt64, trace: ((String) -> Void)? = nil) -> RunOutcome {

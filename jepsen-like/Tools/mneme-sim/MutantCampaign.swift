@@ -149,6 +149,7 @@ final class MutantCampaign: Sendable {
         switch testCase.strategy(assertionsAreOn: assertionsAreOn) {
         case .random(let recipes, let budget): "\(recipes.map(\.rawValue).joined(separator: ", ")); \(budget.letter)"
         case .scenario(let name): "scenario \(name)"
+        case .seeded(let name, let budget): "scenario \(name); \(budget.letter)"
         case .explored: "every interleaving"
         }
     }

@@ -20,6 +20,8 @@ struct MutantCase {
         case random([MutantRecipe], Budget)
         /// Runs a scripted scenario, which must fail on the first seed.
         case scenario(String)
+        /// Runs a scenario that draws its steps from the seed, with further seeds until the budget is spent.
+        case seeded(String, Budget)
         /// Runs the model checker, which does not depend on the seed.
         case explored
     }
@@ -61,7 +63,8 @@ enum MutantProperty {
         "stopped itself", "is no outcome", "no leader in the core", "does not become equal", "became equal and then",
         "is not idle", "still waiting", "terms went", "still leads", "leads on", "messages for", "takes no writes",
         "takes part with an older copy", "go on in silence", "list ", "elections", "writes succeed",
-        "as stalled", "accepts the removal", "is not refused", "counts as working",
+        "as stalled", "accepts the removal", "is not refused", "counts as working", "contacts another cluster",
+        "do not find each other", "does not become level", "a write waits", "cuts off a voter",
     ]
 
     static let commit = ["invariant 7", "invariant 15", "invariant 16", "invariant 17", "invariant 18"]

@@ -4,7 +4,7 @@
 extension MutantCase {
     private typealias Property = MutantProperty
 
-    static let all: [MutantCase] = elections + logs + reads + members + snapshots + disks + metrics
+    static let all: [MutantCase] = elections + logs + reads + members + snapshots + disks + metrics + invariants
 
     private static let elections = [
         MutantCase(
@@ -104,6 +104,19 @@ extension MutantCase {
         MutantCase(181, .scenario("hung-spare"), ["is not refused"]),
         MutantCase(182, .scenario("full-spare"), ["accepts the removal"]),
         MutantCase(183, .scenario("full-spare"), ["as stalled"]),
+    ]
+
+    /// The rules of releases 0.6.0 and 0.7.0.
+    private static let invariants = [
+        MutantCase(184, .seeded("addresses", .a), ["contacts another cluster"]),
+        MutantCase(185, .seeded("addresses", .a), ["contacts another cluster"]),
+        MutantCase(186, .seeded("addresses", .a), ["contacts another cluster"]),
+        MutantCase(187, .seeded("addresses", .a), ["do not find each other"]),
+        MutantCase(188, .seeded("pacing", .a), ["does not become level"]),
+        MutantCase(189, .seeded("pacing", .a), ["a write waits"]),
+        MutantCase(190, .seeded("pacing", .a), ["counts as working"]),
+        MutantCase(191, .seeded("handover-5", .b), ["takes no writes"]),
+        MutantCase(192, .seeded("handover-5", .b), ["cuts off a voter"]),
     ]
 }
 #endif

@@ -26,7 +26,7 @@ struct MutantTrial {
 
     private var budgetNanoseconds: UInt64 {
         switch testCase.strategy(assertionsAreOn: assertionsAreOn) {
-        case .random(_, let budget): budget.nanoseconds
+        case .random(_, let budget), .seeded(_, let budget): budget.nanoseconds
         case .scenario, .explored: 1
         }
     }

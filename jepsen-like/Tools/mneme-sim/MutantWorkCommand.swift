@@ -41,7 +41,7 @@ struct MutantWorkCommand: ParsableCommand {
             switch strategy {
             case .random(let recipes, _):
                 outcome = perform(recipes[Int(seed % UInt64(recipes.count))].plan(seed: seed))
-            case .scenario(let name):
+            case .scenario(let name), .seeded(let name, _):
                 guard let scenario = Scenario.all.first(where: { $0.name == name }) else {
                     throw ValidationError("there is no scenario \(name)")
                 }

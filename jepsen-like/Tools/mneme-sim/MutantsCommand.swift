@@ -13,7 +13,7 @@ struct MutantsCommand: ParsableCommand {
             scripts/mutants build mneme-sim
 
             Each trial runs its own seeds until a run violates a property that the mutant breaks. The budget is \
-            simulated time summed over seeds: A 10 min, B 2 h, C 20 h. A scenario must fail on its first seed. A \
+            simulated time summed over seeds: A 10 min, B 2 h, C 20 h. A fixed scenario must fail on its first seed. A \
             control then runs the same seeds without a mutant and must have no findings. --control-hours adds more \
             seeds to the control.
             The exit code is 1 if a mutant survives or the control has a finding.

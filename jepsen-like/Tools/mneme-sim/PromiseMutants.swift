@@ -24,6 +24,19 @@ enum PromiseMutants {
     }
 }
 
+/// The rules of earlier releases for removals by time, each with a phrase that its finding must contain.
+enum RemovalMutants {
+    /// Returns whether every mutant was detected in at least nine of ten attempts.
+    static func hunt(attempts: Int) throws -> Bool {
+        try [(193, "early"), (194, "space is not freed")].map { number, phrase in
+            try StoreMutant.hunt(number, breaking: "removal by time", attempts: attempts) { seed in
+                var run = try RemovalRun(seed: seed)
+                return try run.perform()?.contains(phrase) == true
+            }
+        }.allSatisfy { $0 }
+    }
+}
+
 /// Mutants in open transactions, the embedding model and records, each with a phrase that its finding must contain.
 enum StoreRunMutants {
     private static let transactions = [(110, "a read saw only"), (111, "a checkpoint names"), (112, "without a gap")]

@@ -28,7 +28,9 @@ struct PromisesCommand: ParsableCommand {
     func run() throws {
         #if MUTANTS
         if let mutantAttempts {
-            guard try PromiseMutants.hunt(attempts: mutantAttempts, steps: steps) else { throw ExitCode(1) }
+            guard try PromiseMutants.hunt(attempts: mutantAttempts, steps: steps),
+                try RemovalMutants.hunt(attempts: mutantAttempts)
+            else { throw ExitCode(1) }
             return
         }
         #endif
@@ -42,6 +44,19 @@ struct PromisesCommand: ParsableCommand {
         }
         let sums = Promise.allCases.map { "\($0.rawValue) \(counts[$0, default: 0])" }
         print("promises broken in seeds \(seeds.first)..\(seeds.last): " + sums.joined(separator: ", "))
-        if !counts.isEmpty { throw ExitCode(129) }
+        let removalsHold = try level < FeatureLevel.max || checkRemovals()
+        if !counts.isEmpty || !removalsHold { throw ExitCode(129) }
+    }
+
+    private func checkRemovals() throws -> Bool {
+        var failures = 0
+        for seed in seeds.first...seeds.last {
+            var run = try RemovalRun(seed: seed)
+            guard let finding = try run.perform() else { continue }
+            failures += 1
+            print("seed \(seed): removal by time: \(finding)")
+        }
+        print("removal by time is wrong in \(failures) of these seeds")
+        return failures == 0
     }
 }

@@ -236,6 +236,12 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(number: 168, name: "trustsIndex", fault: "a recall that the index has narrowed ignores the grants"),
         StoreMutant(number: 169, name: "locatesOnAllShards", fault: "a request by id waits for every shard"),
         StoreMutant(number: 170, name: "keepsAbortedCopy", fault: "a target keeps the memories of an aborted move"),
+        StoreMutant(
+            number: 193, name: "trustsOldTime",
+            fault: "a time is trusted once the clock has passed it by one interval, as in release 0.7.0"),
+        StoreMutant(
+            number: 194, name: "needsOneLongRun",
+            fault: "only a run of a whole interval trusts a gap, as in release 0.6.0"),
     ]
 }
 
@@ -338,6 +344,8 @@ extension StoreMutant {
     public static var trustsIndex: Bool { chosen == 168 }
     public static var locatesOnAllShards: Bool { chosen == 169 }
     package static var keepsAbortedCopy: Bool { chosen == 170 }
+    package static var trustsOldTime: Bool { chosen == 193 }
+    package static var needsOneLongRun: Bool { chosen == 194 }
 }
 
 extension ApplyContext {

@@ -1,8 +1,8 @@
 /// A deliberate bug in the consensus core. Mutants are enabled one at a time to prove that the harness detects them.
 ///
-/// The patches in `jepsen-like/mutants` use the switches below, and must not change behaviour while no mutant is
-/// selected. Numbers up to 48 come from the project's mutation plan; the rest come from its bug history and bug
-/// catalogue.
+/// The patches in `jepsen-like/mutants` use the switches of `Mutant+Switches.swift`, and must not change behaviour while
+/// no mutant is selected. Numbers up to 48 come from the project's mutation plan; the rest come from its bug history
+/// and bug catalogue.
 
 public struct Mutant: Sendable, CustomStringConvertible {
     public let number: Int
@@ -305,82 +305,41 @@ public struct Mutant: Sendable, CustomStringConvertible {
             number: 183, name: "hidesFullVoter",
             fault: "a voter whose disk is full is reported as working",
             precedent: "a healthy status while writes were refused"),
+        Mutant(
+            number: 184, name: "dialsFormerAddresses",
+            fault: "a node that has moved with its peers still dials their former addresses",
+            precedent: "release 0.6.0"),
+        Mutant(
+            number: 185, name: "keepsFormerAddresses",
+            fault: "the configuration keeps the former address of a member that is absent after a move",
+            precedent: "release 0.7.0"),
+        Mutant(
+            number: 186, name: "dialsLearnedAddresses",
+            fault: "a moved node dials the configured address of a member that its flags omit",
+            precedent: "release 0.7.0"),
+        Mutant(
+            number: 187, name: "comparesWithFirstFlags",
+            fault: "a flag counts as new if it differs from that of the first start",
+            precedent: "release 0.7.0"),
+        Mutant(
+            number: 188, name: "dropsVoterBehind",
+            fault: "a voter that is a second behind the majority never sets the pace again",
+            precedent: "release 0.7.0"),
+        Mutant(
+            number: 189, name: "waitsForWholeBacklog",
+            fault: "large writes wait until every working voter has applied all earlier entries",
+            precedent: "release 0.6.0"),
+        Mutant(
+            number: 190, name: "hidesRefusals",
+            fault: "a follower that refuses reads does not report it",
+            precedent: "release 0.7.0"),
+        Mutant(
+            number: 191, name: "staysToCutOffNone",
+            fault: "a leader that cannot work stays if every successor would cut off a voter",
+            precedent: "release 0.7.0"),
+        Mutant(
+            number: 192, name: "ignoresBrokenLinks",
+            fault: "a leader chooses its successor without regard to broken links",
+            precedent: "release 0.6.0"),
     ]
-}
-
-extension Mutant {
-    public static var votesBeforeSync: Bool { chosen == 1 }
-    public static var forgetsTerm: Bool { chosen == 2 }
-    public static var votesTwice: Bool { chosen == 3 }
-    public static var clearsVoteOnStepDown: Bool { chosen == 4 }
-    public static var votesForShorterLogs: Bool { chosen == 5 }
-    public static var commitsOldTermByCounting: Bool { chosen == 6 }
-    public static var skipsNoop: Bool { chosen == 7 }
-    public static var ignoresPreviousTerm: Bool { chosen == 8 }
-    public static var truncatesAlways: Bool { chosen == 9 }
-    public static var keepsStaleTail: Bool { chosen == 10 }
-    public static var commitsUnclamped: Bool { chosen == 11 }
-    public static var acknowledgesBeforeSync: Bool { chosen == 12 }
-    public static var answersBeforeCommit: Bool { chosen == 13 }
-    public static var countsOwnUnsynced: Bool { chosen == 14 }
-    public static var readsLocally: Bool { chosen == 15 }
-    public static var readsWithoutRound: Bool { chosen == 16 }
-    public static var reusesReadContext: Bool { chosen == 17 }
-    public static var stretchesLease: Bool { chosen == 18 }
-    public static var readsBeforeApplied: Bool { chosen == 19 }
-    public static var skipsPreVote: Bool { chosen == 20 }
-    public static var skipsCheckQuorum: Bool { chosen == 21 }
-    public static var jointNeedsOnlyIncoming: Bool { chosen == 22 }
-    public static var changesWithoutBarrier: Bool { chosen == 23 }
-    public static var configuresAtCommit: Bool { chosen == 24 }
-    public static var removedNodesCampaign: Bool { chosen == 25 }
-    public static var snapshotLosesTerm: Bool { chosen == 26 }
-    public static var snapshotLosesSessions: Bool { chosen == 27 }
-    public static var sessionsIgnoreClient: Bool { chosen == 28 }
-    public static var publishesUnsyncedSnapshot: Bool { chosen == 29 }
-    public static var trimsBeforeCheckpoint: Bool { chosen == 30 }
-    public static var reappliesAfterInstall: Bool { chosen == 31 }
-    public static var adoptsUninstalledSnapshot: Bool { chosen == 32 }
-    public static var installDropsLongerLog: Bool { chosen == 33 }
-    public static var appliesTwice: Bool { chosen == 34 }
-    public static var skipsAnEntry: Bool { chosen == 35 }
-    public static var appliesByChance: Bool { chosen == 36 }
-    public static var skipsChecksums: Bool { chosen == 37 }
-    public static var takesDamageForEnd: Bool { chosen == 38 }
-    public static var retriesFailedSync: Bool { chosen == 39 }
-    public static var ignoresFullDisk: Bool { chosen == 40 }
-    public static var checkpointsUnsynced: Bool { chosen == 41 }
-    public static var countsVotesTwice: Bool { chosen == 44 }
-    public static var skipsUnknownEntries: Bool { chosen == 47 }
-    public static var resendsOnEveryAnswer: Bool { chosen == 48 }
-    public static var takesForwardsTwice: Bool { chosen == 49 }
-    public static var keepsLeaseInTransfer: Bool { chosen == 50 }
-    public static var listensToLostDirectories: Bool { chosen == 51 }
-    public static var truncationKeepsConfiguration: Bool { chosen == 52 }
-    public static var countsReplacedWrites: Bool { chosen == 53 }
-    public static var leavesJointEarly: Bool { chosen == 54 }
-    public static var leadsWithHangingDisk: Bool { chosen == 55 }
-    public static var learnersCount: Bool { chosen == 56 }
-    public static var readsJoinRunningRound: Bool { chosen == 57 }
-    public static var skipsDirectorySync: Bool { chosen == 58 }
-    public static var windowNeverTimesOut: Bool { chosen == 59 }
-    public static var transferNeverEnds: Bool { chosen == 60 }
-    public static var raisesLevelAlone: Bool { chosen == 61 }
-    public static var passesOverProof: Bool { chosen == 65 }
-    public static var takesAnyRun: Bool { chosen == 66 }
-    public static var leavesForNobody: Bool { chosen == 171 }
-    public static var ignoresDiskTime: Bool { chosen == 172 }
-    public static var neverBacksOff: Bool { chosen == 173 }
-    public static var ignoresReportedStall: Bool { chosen == 174 }
-    public static var changesBesideLateVoter: Bool { chosen == 175 }
-    public static var prefersSlowVoter: Bool { chosen == 176 }
-    public static var pauseNeverGrows: Bool { chosen == 177 }
-    public static var handsOverToEqual: Bool { chosen == 178 }
-    public static var countsVoterBehind: Bool { chosen == 179 }
-    public static var preVotesWhileVoting: Bool { chosen == 180 }
-    public static var changesBeforeStoring: Bool { chosen == 181 }
-    public static var changesBesideFullVoter: Bool { chosen == 182 }
-    public static var hidesFullVoter: Bool { chosen == 183 }
-    /// Enables the part of the store mutants M62 and M63 (`StoreMutant`) that runs before a command enters the log.
-    public static var goesByOwnClock: Bool { chosen == 62 || chosen == 63 }
 }
