@@ -167,6 +167,9 @@ STEPS = [
         Load.EXCLUSIVE, RELEASES, HISTORY),
     Step("upgrade-fleet", make("upgrade", "--fleet"), Load.EXCLUSIVE, RELEASES, HISTORY),
 
+    # Checks that private memory levels off while memories pass through a small store, five million at full length.
+    # Example arguments: `--removal expiry --vectors`.
+    recipe("churn", f'python3 -B Tests/Integration/Load/churn.py {MNEME} "$@"', arguments="--memories 1200000"),
     # Checks every MCP tool, with the official Python client.
     recipe("mcp-clients", "Tests/Integration/MCPSession/official", packages=VENV),
     # Checks that the README's TypeScript example runs from the tarball under Node, Bun and Deno.
