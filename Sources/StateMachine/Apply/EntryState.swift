@@ -4,7 +4,7 @@
 /// would lack it.
 package struct EntryState {
     /// The proposer's wall-clock time in nanoseconds. An entry without a command gets `ApplyContext.logTime`.
-    let time: Int64
+    var time: Int64
     /// The vectors attached to the command.
     var vectors: TextVectors?
     /// The agent to which changes are attributed, if known.

@@ -39,11 +39,11 @@ public enum FeatureLevel {
     /// Level 17 records whether a purge or an erasure has left the audit log, and makes both hold at Mneme peers.
     public static let removals: UInt16 = 17
     /// Level 18 trims the history only up to the time of the command, which the leader has reason to trust.
-    public static let safeDefaults: UInt16 = 18
+    public static let trustedTime: UInt16 = 18
     /// From this level on, every node centres the vectors of an external model whose tag says so.
     public static let centring = removals
     /// The lowest level at which a node serves, which is that of the last release. Only Raft and apply work below it.
     public static let min = removals
     /// The highest level that this build supports.
-    public static let max = safeDefaults
+    public static let max = trustedTime
 }

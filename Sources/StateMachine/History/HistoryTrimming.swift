@@ -32,8 +32,7 @@ extension ApplyContext {
     /// - Parameter limit: The latest time by which anything counts as due.
     /// - Returns: how many there were.
     func trimExpiredHistory(dueBy limit: Int64 = .max) throws(StoreError) -> Int {
-        let expired = try ExpiredHistory(
-            database, retention, now: min(logTime, limit), textsNow: textExpiryTime(atMost: limit))
+        let expired = try ExpiredHistory(database, retention, now: logTime, textsNow: textExpiryTime, dueBy: limit)
         if let last = expired.changes.last {
             try removeFromStream(through: last)
             for number in expired.changes { try removeChange(number) }
@@ -48,11 +47,10 @@ extension ApplyContext {
     }
 
     /// The time by which texts expire. The agreed time alone can be minutes old, and would spare the newest texts.
-    private func textExpiryTime(atMost limit: Int64) -> Int64 {
+    private var textExpiryTime: Int64 {
         guard meta.has(.historyFixes) else { return logTime }
         if retention.limits.historySeconds == 0 { return .max }
-        return min(
-            isPlausible(cutoff: Timestamp.text(nanoseconds: entry.time)) ? max(logTime, entry.time) : logTime, limit)
+        return isPlausible(cutoff: Timestamp.text(nanoseconds: entry.time)) ? max(logTime, entry.time) : logTime
     }
 
     /// Drops the earlier memory that a change holds. The change itself stays, for the audit log and the stream.

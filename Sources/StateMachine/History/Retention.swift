@@ -72,9 +72,12 @@ package struct ExpiredHistory {
 
     package var count: Int { changes.count + texts.count + requests.count }
 
-    package init(_ database: Database, _ state: RetentionState, now: Int64, textsNow: Int64) throws(StoreError) {
+    /// - Parameter limit: The latest time by which anything is due. Only `now` and `textsNow` tell which dates are wrong.
+    package init(
+        _ database: Database, _ state: RetentionState, now: Int64, textsNow: Int64, dueBy limit: Int64
+    ) throws(StoreError) {
         func oldChanges(after number: Int64, seconds: Int64, now: Int64) throws(StoreError) -> [Int64] {
-            let cutoff = Timestamp.adding(seconds: -seconds, to: now)
+            let cutoff = Timestamp.adding(seconds: -seconds, to: seconds == 0 ? now : min(now, limit))
             let page = try database.rows(
                 "SELECT number, at FROM changes WHERE number > ?1 ORDER BY number LIMIT ?2",
                 [.integer(number), .count(Self.rowsMax)]
@@ -88,7 +91,7 @@ package struct ExpiredHistory {
         let limits = state.limits
         changes = try oldChanges(after: 0, seconds: max(limits.auditSeconds, limits.historySeconds), now: now)
         texts = try oldChanges(after: state.textsRemovedThrough, seconds: limits.historySeconds, now: textsNow)
-        let cutoff = Timestamp.adding(seconds: -limits.auditSeconds, to: now)
+        let cutoff = Timestamp.adding(seconds: -limits.auditSeconds, to: min(now, limit))
         requests = try database.rows(
             "SELECT number FROM pending WHERE status <> 'pending' AND decided_at < ?1 ORDER BY decided_at, number LIMIT ?2",
             [

@@ -53,6 +53,6 @@ extension ApplyRule {
     /// An import with the option `replacesRank` can lower priority and confidence.
     static let importSetsRank = removals
 
-    /// A `TrimHistoryCommand` removes only what is due by its own time.
-    package static let trimmingUsesOwnTime = safeDefaults
+    /// The time of a `TrimHistoryCommand` or `CollectRecordsCommand` may lag. It says what is due, and dates no change.
+    package static let removalsUseOwnTime = trustedTime
 }

@@ -20,7 +20,7 @@ package enum SchemaStep: Int64, CaseIterable {
     case mergeFixes = 26
     case portableJSON = 28
     case removals = 30
-    case safeDefaults = 32
+    case trustedTime = 32
 
     /// The feature level, the tables that it adds, and the statements that create them.
     var definition: (level: UInt16, tables: [Table], statements: [String]) {
@@ -45,7 +45,7 @@ package enum SchemaStep: Int64, CaseIterable {
                 FeatureLevel.removals, [.trimmedRemovals, .legacyPeer],
                 [TrimmedRemovals.definition, Table.legacyPeerDefinition]
             )
-        case .safeDefaults: (FeatureLevel.safeDefaults, [], [])
+        case .trustedTime: (FeatureLevel.trustedTime, [], [])
         }
     }
 }

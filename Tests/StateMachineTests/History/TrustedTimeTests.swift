@@ -38,7 +38,7 @@ import Testing
     }
 
     @Test func `history is trimmed only up to the time of the command`() throws {
-        try expectRule(from: FeatureLevel.safeDefaults) { test in
+        try expectRule(from: FeatureLevel.trustedTime) { test in
             try test.apply(.store(storing("a")))
             try test.apply(.delete(DeleteCommand(id: "a")))
             try test.apply(.requestTime(RequestTimeCommand(voters: [1])))
@@ -47,5 +47,23 @@ import Testing
                 .reportTime(ReportTimeCommand(node: 1, round: test.store.applied().index, nanoseconds: wrong)))
             return try test.apply(.trimHistory(TrimHistoryCommand()), at: 6 * Self.day) == .counted(0)
         }
+    }
+
+    /// A change with an old date among recent ones makes those look like the work of a wrong clock.
+    @Test func `a lagging time neither dates a change nor makes recent history look wrongly dated`() throws {
+        let test = try TestStore()
+        try test.raise(to: FeatureLevel.max)
+        let content = RecordContent([1], text: nil, ttlNanoseconds: Self.day * Self.second)
+        try test.apply(.writeRecords(WriteRecordsCommand([RecordStep(.put(RecordSpace(["s"]), key: "k", content))])))
+        try test.apply(.requestTime(RequestTimeCommand(voters: [1])))
+        let now = baseNanoseconds + 18 * Self.day * Self.second
+        try test.apply(.reportTime(ReportTimeCommand(node: 1, round: test.store.applied().index, nanoseconds: now)))
+        try test.apply(.store(storing("a")), at: 18 * Self.day)
+        try test.apply(.delete(DeleteCommand(id: "a")), at: 18 * Self.day)
+        #expect(try test.apply(.collectRecords(.init(includesExpired: true)), at: 3 * Self.day) == .counted(1))
+        #expect(try test.count("changes WHERE at < \(now)") == 1)
+        try test.apply(.store(storing("from a clock that is behind")), at: 3 * Self.day)
+        try test.apply(.trimHistory(TrimHistoryCommand()), at: 13 * Self.day)
+        #expect(try test.count("changes WHERE length(before) > 0") == 1)
     }
 }

@@ -56,8 +56,15 @@ public struct RemovalRun {
             if let finding = try run(seconds: seconds) { return finding }
             now += random.pick([1, 3_600, 3_600, Self.day, 3 * Self.day])
         }
-        // From now on there are only short runs, and each leaves more to remove.
+        // The trusted time falls weeks behind, and then catches up within a day.
         error = 0
+        for gap in [5 * Self.day, 3_600] {
+            for _ in 0..<8 {
+                if let finding = try run(seconds: 300) { return finding }
+                now += gap
+            }
+        }
+        // From now on there are only short runs, and each leaves more to remove.
         let last = items.map(\.id)
         let seconds: Int64 = random.pick([20, 100, 300])
         for _ in 0..<(12 + 2 * Self.intervalSeconds / seconds) {

@@ -17,14 +17,17 @@ public struct CollectRecordsCommand: CommandDefinition {
         func remaining() throws(StoreError) -> Int64 {
             try context.database.integer("SELECT records + (SELECT count(*) FROM record_sweeps) FROM record_totals")
         }
+        let due = context.entry.time
+        // The entry's time may be far behind, and the changes must be dated when they happen.
+        if context.meta.has(.removalsUseOwnTime) { context.entry.time = max(due, context.logTime) }
         let before = try remaining()
         var writer = try RecordWriter(context)
         try writer.continueSweep()
         // Expired records are absent already, so their removal can wait for the end of a move.
         if includesExpired, context.fleet?.isMoving != true,
-            context.isPlausible(cutoff: Timestamp.text(nanoseconds: context.entry.time))
+            context.isPlausible(cutoff: Timestamp.text(nanoseconds: due))
         {
-            try writer.removeExpired()
+            try writer.removeExpired(dueBy: due)
         }
         try writer.finish()
         return .counted(Int(try before - remaining()))
@@ -52,10 +55,10 @@ extension RecordWriter {
         return true
     }
 
-    fileprivate mutating func removeExpired() throws(StoreError) {
+    fileprivate mutating func removeExpired(dueBy due: Int64) throws(StoreError) {
         let versions = try context.rows(
             "SELECT version FROM records WHERE expires_at <= ?1 ORDER BY expires_at, version LIMIT ?2",
-            [.integer(context.entry.time), .count(CommandLimits.collectMax)]
+            [.integer(due), .count(CommandLimits.collectMax)]
         ) { $0.int64(0) }
         for version in versions where removalCost < Self.stepCostMax {
             if let row = try context.database.recordRow(version: version, at: context.entry.time) {

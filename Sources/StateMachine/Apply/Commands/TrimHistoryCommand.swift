@@ -13,7 +13,7 @@ public struct TrimHistoryCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         // History moves with its subtree, so it stays as it is while a move has frozen or hidden rows.
         guard context.fleet?.isMoving != true else { return .counted(0) }
-        let limit = context.meta.has(.trimmingUsesOwnTime) ? context.entry.time : .max
+        let limit = context.meta.has(.removalsUseOwnTime) ? context.entry.time : .max
         return .counted(try context.trimExpiredHistory(dueBy: limit))
     }
 }

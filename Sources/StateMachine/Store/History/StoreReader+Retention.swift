@@ -28,12 +28,12 @@ extension StoreReader {
     }
 
     /// Whether a `TrimHistoryCommand` has work to do at this time.
-    public func hasExpiredHistory(atNanoseconds now: Int64) throws(StoreError) -> Bool {
+    /// - Parameter limit: The time of the command, if that is earlier.
+    public func hasExpiredHistory(atNanoseconds now: Int64, dueBy limit: Int64 = .max) throws(StoreError) -> Bool {
         let state = try RetentionState(database)
         if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
             return true
         }
-        let textsNow = state.limits.historySeconds == 0 ? .max : now
-        return try ExpiredHistory(database, state, now: now, textsNow: textsNow).count > 0
+        return try ExpiredHistory(database, state, now: now, textsNow: now, dueBy: limit).count > 0
     }
 }

@@ -50,8 +50,8 @@ public enum TimedRemoval: CaseIterable, Sendable {
     ) throws(StoreError) -> CommandEnvelope? {
         // At an earlier level, apply would trim by the agreed time.
         let isClockTrusted = Timestamp.difference(times.now, times.trusted) <= TrustedTime.driftNanosecondsMax
-        guard reader.database.has(.trimmingUsesOwnTime) || isClockTrusted else { return nil }
-        guard try reader.hasExpiredHistory(atNanoseconds: times.trusted) else { return nil }
+        guard reader.database.has(.removalsUseOwnTime) || isClockTrusted else { return nil }
+        guard try reader.hasExpiredHistory(atNanoseconds: times.now, dueBy: times.trusted) else { return nil }
         return CommandEnvelope(timeNanoseconds: times.trusted, command: .trimHistory(TrimHistoryCommand()))
     }
 
