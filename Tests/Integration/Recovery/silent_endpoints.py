@@ -66,6 +66,16 @@ def check(sandbox: Sandbox, serving: list[str], kind: str) -> None:
         assert "Tuesdays" in output, output
 
 
+def check_rate_limit(sandbox: Sandbox, endpoint: str) -> None:
+    """A hook makes several requests, so it has to wait for this key's limit."""
+    create = ["keys", "create", f"--endpoints={endpoint}"]
+    sandbox.environment["MNEME_API_KEY"] = sandbox.run(*create, "--agent=ada", "--may=admin")
+    sandbox.environment["MNEME_API_KEY"] = sandbox.run(
+        *create, "--agent=bo", "--may=write", "--in=shop/**", "--requests-per-second=1")
+    output = hook(sandbox, "claude", "SessionStart", [endpoint])
+    assert "Tuesdays" in output, output
+
+
 if __name__ == "__main__":
     with Sandbox() as home:
         subprocess.run(["git", "init", "-q", str(home.home / "shop")], check=True)
@@ -74,3 +84,4 @@ if __name__ == "__main__":
               tolerated=(OSError, AssertionError))
         for silence in ("refuses", "hangs", "drops"):
             check(home, [node.endpoint for node in nodes], silence)
+        check_rate_limit(home, nodes[0].endpoint)

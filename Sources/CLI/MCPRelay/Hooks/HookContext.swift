@@ -4,6 +4,7 @@ import MCP
 import Mining
 import Operations
 import Posix
+import Retry
 import StoreAccess
 
 /// Fetches the memories that a hook adds to a conversation, with the tools of the `agent` profile.
@@ -69,9 +70,9 @@ public struct HookContext: Sendable {
             idempotencyKey: IdempotencyKey.random())
         if let agentID { request.headers.append(.init("X-Agent-Id", agentID)) }
         var answer = try await store.answer(to: request)
-        // A node that cannot serve a tool says so with the status 200, after which the client does not try the next.
-        for _ in store.endpoints.dropFirst()
-        where answer.response.header(MCPHeaders.outcome) == MCPHeaders.Outcome.unavailable.rawValue {
+        var backoff = Backoff(milliseconds: 10...200)
+        // The hook's timer ends this. Rate limits are those of one node, so the next may serve.
+        while Self.isRefusedForNow(answer.response), await Task.pause(for: backoff.next()) {
             let next = store.endpoints.firstIndex(of: answer.endpoint).map { $0 + 1 }
             answer = try await store.answer(to: request, first: next)
         }
@@ -81,6 +82,11 @@ public struct HookContext: Sendable {
                 endpoint: answer.endpoint, status: response.status, message: ErrorText.message(of: response))
         }
         return response
+    }
+
+    /// The client retries neither of these. A node that cannot serve a tool says so with the status 200.
+    private static func isRefusedForNow(_ response: HTTPResponse) -> Bool {
+        response.status == 429 || response.header(MCPHeaders.outcome) == MCPHeaders.Outcome.unavailable.rawValue
     }
 
     private func addition(_ result: String, _ selection: String) -> Addition {
