@@ -23,6 +23,7 @@ public struct RecordFields {
             let kept = verbatim.map { JSONValue.Verbatim(key: $0, depth: 2) }
             body = try JSONBody.json(request, verbatim: kept, itemsMax: Self.itemsMax, exempt: exempt)
         } catch {
+            // Only the plain-text errors of v0.6.3 need the form of this API.
             if JSONBody.isJSON(contentType: error.response.headers["content-type"]) { throw error }
             let status = error.response.status
             throw .error(status == 422 ? 400 : status, String(decoding: error.response.body, as: UTF8.self))

@@ -40,7 +40,7 @@ private struct RecordReview: Sendable {
     init(
         of records: [StoredRecord], rule: ConflictRule, by permit: Permit?, _ reader: StoreReader, at now: Int64
     ) throws(StoreError) {
-        for space in records.filter({ $0.key == ProjectRecord.key }).map(\.space) {
+        for space in records.filter({ $0.key.hasSameBytes(as: ProjectRecord.key) }).map(\.space) {
             guard let permit, !permit.may(.admin, in: space.namespace) else { continue }
             let time = Timestamp.text(nanoseconds: now)
             var query = ListQuery(namespace: space.namespace, limit: 1, agentID: permit.key.agentID)
@@ -78,13 +78,15 @@ extension MemoryOperations {
         }.value
         var report = RecordImportReport(review, skipsRemoved: skipsRemoved)
         let kept = (skipsRemoved ? review.others : records).filter {
-            $0.key != ProjectRecord.key || !review.occupiedProjects.contains($0.space)
+            !$0.key.hasSameBytes(as: ProjectRecord.key) || !review.occupiedProjects.contains($0.space)
         }
         report.counts.skipped = records.count - kept.count
         let commands =
             [
-                "records": ImportRecordsCommand(kept.filter { $0.key != ProjectRecord.key }, rule: rule),
-                "projects": ImportRecordsCommand(kept.filter { $0.key == ProjectRecord.key }, rule: .skip),
+                "records": ImportRecordsCommand(
+                    kept.filter { !$0.key.hasSameBytes(as: ProjectRecord.key) }, rule: rule),
+                "projects": ImportRecordsCommand(
+                    kept.filter { $0.key.hasSameBytes(as: ProjectRecord.key) }, rule: .skip),
             ] as KeyValuePairs
         for (name, command) in commands where !command.records.isEmpty {
             let counts = try await command.submit(named: name, on: self, as: caller)
