@@ -78,7 +78,7 @@ public enum EntryCompression {
             storeHeader(.lz4, rawBytes: raw.count, into: bytes)
             count = headerBytes + Int(size)
         }
-        return size > 0 ? bytes : nil
+        return size > 0 ? withoutSpareCapacity(bytes) : nil
     }
 
     /// Compresses with the dictionary. Returns nil if that saves less than an eighth.
@@ -93,8 +93,11 @@ public enum EntryCompression {
         precondition(
             unpacked(bytes, rawBytes: raw.count, dictionary: EntryDictionary.bytes) == raw,
             "a compressed block does not decompress to its input")
-        return bytes
+        return withoutSpareCapacity(bytes)
     }
+
+    /// The log keeps entries in memory up to a budget, which counts only the bytes in use.
+    private static func withoutSpareCapacity(_ bytes: [UInt8]) -> [UInt8] { bytes.withUnsafeBufferPointer(Array.init) }
 
     private static func storeHeader(_ codec: Codec, rawBytes: Int, into bytes: UnsafeMutableRawBufferPointer) {
         bytes[0] = codec.rawValue

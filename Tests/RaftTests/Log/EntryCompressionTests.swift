@@ -5,6 +5,11 @@ import Testing
 /// Tests the compression envelope and the CRC32C checksum.
 @Suite("Entry compression")
 struct EntryCompressionTests {
+    @Test(arguments: [2_000, 200_000]) func `a compressed entry holds no more memory than it counts`(count: Int) {
+        let stored = EntryCompression.compress([UInt8](repeating: 7, count: count), usesDictionary: true)
+        #expect(stored.capacity < count / 10)
+    }
+
     @Test("data of any size round-trips", arguments: [0, 1, 5, 127, 128, 129, 300, 4096, 70_000])
     func roundTrip(count: Int) throws {
         var random = SplitMix64(seed: UInt64(count))
