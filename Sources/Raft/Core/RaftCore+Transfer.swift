@@ -69,6 +69,7 @@ extension RaftCore {
     /// Among equal targets, the one with the lowest id is chosen.
     private func isBetterTarget(_ one: Int, than other: Int) -> Bool {
         if canCommit(peerAt: one) != canCommit(peerAt: other) { return canCommit(peerAt: one) }
+        if peers[one].work.hasResigned != peers[other].work.hasResigned { return peers[other].work.hasResigned }
         if peers[one].failedTransfers != peers[other].failedTransfers {
             return peers[one].failedTransfers < peers[other].failedTransfers
         }

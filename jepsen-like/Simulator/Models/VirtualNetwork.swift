@@ -83,9 +83,10 @@ public final class VirtualNetwork: @unchecked Sendable {
         links[linkIndex(from, to)].isCut = true
         links[linkIndex(from, to)].cutAtNanoseconds = time.nowNanoseconds
     }
-    /// Limits the rate of a link. Short messages overtake the others, as in a `SendQueue`.
+    /// Limits the rate of a link, which is idle from now on. Short messages overtake the others, as in a `SendQueue`.
     func limit(from: NodeID, to: NodeID, bytesPerSecond: Int) {
         links[linkIndex(from, to)].bytesPerSecond = bytesPerSecond
+        links[linkIndex(from, to)].busyUntilNanoseconds = 0
     }
     /// The running nodes whose link with `node` has been cut for long enough to be noticed.
     func disconnectedPeers(of node: NodeID) -> [NodeID] {

@@ -34,11 +34,15 @@ struct HandoverRun {
 
     private func checkRequestedTransfer() throws {
         let old = try fixture.leader()
+        // A voter that is stopping would decline, after which writes have waited for an election timeout.
+        let suitable = fixture.others(than: old).filter(reachesAll)
+        if suitable.count > 1 { cluster.raft(suitable[0])?.beginStopping() }
+        fixture.advance(timeouts: 1)
         cluster.raft(old)?.transferLeadership(to: nil)
-        fixture.advance(timeouts: 10)
+        fixture.advance(timeouts: 0.5)
         let new = try fixture.leader()
         if !reachesAll(new) { fixture.recordFinding(.liveness, "\(new) leads, which cuts off a voter") }
-        if new == old, fixture.others(than: old).contains(where: reachesAll) {
+        if new == old, !suitable.isEmpty {
             fixture.recordFinding(.liveness, "\(old) still leads, although another voter reaches all")
         }
     }

@@ -93,16 +93,25 @@ final class PacingRun: @unchecked Sendable {
         try run(seconds: min(seconds, noticeSeconds + fastSeconds), waitSecondsMax: pacedWaitSeconds + noticeSeconds)
         try run(seconds: seconds - noticeSeconds - fastSeconds, waitSecondsMax: 0.2 + fastSeconds)
         cluster.node(slow).resume()
-        if hang == .crash { try cluster.start(slow) }
+        guard hang == .crash else { return }
+        // What was sent to the former process has ended with its connection.
+        cluster.network.dropInFlightMessages(to: slow)
+        cluster.network.limit(from: leader, to: slow, bytesPerSecond: slowBytesPerSecond)
+        try cluster.start(slow)
     }
 
     private func catchUp() throws {
         let levelBytes = 3 * command.count + slowBytesPerSecond
         // The voter gains a third of its rate, or what the writers' shares leave.
         let gain = min(slowBytesPerSecond / 3, slowBytesPerSecond - writers.count * Self.shareBytes)
-        let limit = 10 + 3 * backlogBytes / (2 * gain)
-        for _ in 0..<limit where backlogBytes > levelBytes {
+        var limit = 0
+        var seconds = 0
+        while backlogBytes > levelBytes, seconds <= limit {
+            // The voter's disk counts as slow for a few more writes, during which the backlog can grow.
+            if seconds < 10 { limit = max(limit, seconds + 10 + 3 * backlogBytes / (2 * gain)) }
+            fixture.trace?("\(fixture.now / 1_000) us \(slow) is \(backlogBytes) bytes behind")
             try run(seconds: 1, waitSecondsMax: pacedWaitSeconds + 0.5)
+            seconds += 1
         }
         guard backlogBytes <= levelBytes else {
             throw ScenarioError("\(slow) does not become level in \(limit) s: \(backlogBytes) bytes are left")

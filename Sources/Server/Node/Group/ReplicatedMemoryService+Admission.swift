@@ -44,8 +44,12 @@ extension ReplicatedMemoryService {
     func end(_ turn: WriteTurn, appliedAt index: LogIndex) {
         guard let kept = turn.detach() else { return }
         let applied = ContinuousClock.now
-        // This wait ends after a second, which alone would keep the share as it is. Counted twice, it halves the share.
-        node.waitForLaggingVoters(toApply: index) { kept.end(appliedAt: applied + (.now - applied) * 2) }
+        node.waitForLaggingVoters(toApply: index) {
+            // The queue admits what completes in a second, and a minority holds a write for at most that long. The wait
+            // therefore counts twice, or the queue would never admit less for a slow voter.
+            let wait = ContinuousClock.now - applied
+            kept.end(appliedAt: applied + wait * 2)
+        }
     }
 
     /// Keeps the room of a write that has timed out until it has been applied or lost. A command without effect follows
