@@ -23,7 +23,9 @@ enum MemberChecks {
 
     private static func silence(of peers: [NodeReport.Peer], _ text: String, _ unreachable: [String]) -> Finding {
         let advice = peers.map { peer in
-            "start node \(peer.id) (raft \(peer.address)), or check the network to it; "
+            (peer.address.isEmpty
+                ? "start node \(peer.id) with the others' new addresses in --peer; "
+                : "start node \(peer.id) (raft \(peer.address)), or check the network to it; ")
                 + "if its data is lost: mneme serve --join URL --replaces \(peer.id) --raft-port PORT"
         }
         return Finding(

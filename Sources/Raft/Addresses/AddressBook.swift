@@ -7,10 +7,10 @@ import TextFormats
 /// rules keep it from dialling them:
 ///
 /// 1. A node uses a configuration's addresses only if that configuration `isCurrent`: it is from after the node joined,
-///    and from after its last joint move (`AddressRecord`).
-/// 2. The first leader after a joint move replaces all addresses in one entry, and removes those at which it has reached
-///    nobody. No member is added and no other address is recorded before that, so a current configuration has no former
-///    address.
+///    and from after its last group move (`AddressRecord`).
+/// 2. The first leader after a group move replaces all addresses in one entry, and removes those that it has neither
+///    reached nor been given. No member is added and no other address is recorded before that, so a current
+///    configuration has no former address.
 ///
 /// The simulator's scenario `addresses` checks this.
 public struct AddressBook: Hashable, Sendable {
@@ -39,7 +39,7 @@ public struct AddressBook: Hashable, Sendable {
 
     /// The nodes to stay connected to: the members, and given nodes that the configuration may not have yet.
     public var peers: Set<NodeID> {
-        let given = Array(record.fallbacks.keys) + (triesAllPlaces ? record.lastFlags : flags.named).keys
+        let given = Array(record.fallbacks.keys) + (dependsOnPlaces ? record.lastFlags : flags.named).keys
         return Set(configuration.memberIDs + given.filter { !configuration.wasRemoved($0) }).subtracting([node])
     }
 
@@ -61,7 +61,8 @@ public struct AddressBook: Hashable, Sendable {
         guard peers.contains(peer) else { return DialAddresses(named: nil, advertised: advertised[peer], known: []) }
         let known = usableAddress(of: peer, in: configuration) ?? record.fallbacks[peer]
         let other = advertised[peer].flatMap { known.map($0.mayReplace) == false ? nil : $0 }
-        return DialAddresses(named: flags.named[peer], advertised: other, known: known.map { [$0] } ?? places(of: peer))
+        let listed = [known].compactMap(\.self) + places(of: peer)
+        return DialAddresses(named: flags.named[peer], advertised: other, known: listed)
     }
 
     private func usableAddress(of peer: NodeID, in configuration: Configuration) -> PeerAddress? {
@@ -69,13 +70,15 @@ public struct AddressBook: Hashable, Sendable {
         return record.formerAddresses.contains(address) ? nil : address
     }
 
-    /// Until a joint move is recorded, a member may be at any place of the list. The others refuse the connection.
-    private var triesAllPlaces: Bool { flags.meaning == .places && record.movedTo != nil && !isCurrent(configuration) }
+    /// Whether the list is all that this node has. Its configuration may not even name a running member.
+    private var dependsOnPlaces: Bool { flags.meaning == .places && record.movedTo != nil && !isCurrent(configuration) }
 
+    /// A member may be at any place of the list that no other has. A wrong one refuses the connection.
     private func places(of peer: NodeID) -> [PeerAddress] {
-        guard triesAllPlaces else { return [] }
-        let others = flags.addresses.sorted { $0.key < $1.key }.map(\.value)
-        return (flags.addresses[peer].map { [$0] } ?? []) + others
+        guard flags.meaning == .places else { return [] }
+        let taken = configuration.memberIDs.compactMap { usableAddress(of: $0, in: configuration) }
+        let all = (flags.addresses[peer].map { [$0] } ?? []) + flags.addresses.sorted { $0.key < $1.key }.map(\.value)
+        return all.filter { !taken.contains($0) }
     }
 
     // MARK: Recording
@@ -106,9 +109,19 @@ public struct AddressBook: Hashable, Sendable {
         of peer: NodeID, in configuration: Configuration, reachedAt reached: PeerAddress?
     ) -> PeerAddress? {
         let recorded = usableAddress(of: peer, in: configuration)
-        guard let reached, let own = advertised[peer] else { return recorded ?? reached }
+        guard let reached else { return recorded ?? addressToKeep(of: peer, in: configuration) }
+        guard let own = advertised[peer] else { return recorded ?? reached }
         // The peer recognizes a current configuration by its own spelling of its address.
         guard let recorded else { return own.mayReplace(reached) ? own : reached }
         return reached == own && own.mayReplace(recorded) ? own : recorded
+    }
+
+    /// Returns what to record for an absent member whose address in the configuration is not usable. Operators find a
+    /// member by its address to replace it, so one that they have given is kept.
+    private func addressToKeep(of peer: NodeID, in configuration: Configuration) -> PeerAddress? {
+        guard let address = configuration.address(of: peer) else { return nil }
+        if flags.addresses.values.contains(address), flags.meaning == .places { return address }
+        // A current configuration has a former address only after 0.7.0, whose file could also take a later one for that.
+        return record.fallbacks[peer].map { isCurrent(configuration) ? address : $0 }
     }
 }

@@ -26,7 +26,7 @@ public struct PeerFlags: Hashable, Sendable {
 
 /// What a data directory remembers about addresses between its starts, besides the cluster's configuration.
 ///
-/// A start with a new address for the node and for a peer is a *joint move*. It cannot be told from the start of a copy
+/// A start with a new address for the node and for a peer is a *group move*. It cannot be told from the start of a copy
 /// whose originals still run, so the node forgets every address that it is not given again. `AddressBook` has the rules
 /// that follow from it.
 public struct AddressRecord: Hashable, Sendable {
@@ -34,9 +34,9 @@ public struct AddressRecord: Hashable, Sendable {
     public var lastFlags: [NodeID: PeerAddress]
     /// The addresses to dial where the configuration has no usable one.
     public var fallbacks: [NodeID: PeerAddress]
-    /// This node's address since a joint move, or nil if the configuration's addresses are known to be later than that.
+    /// This node's address since a group move, or nil if the configuration's addresses are known to be later than that.
     public var movedTo: PeerAddress?
-    /// Former addresses that release 0.7.0 left in the configuration after a joint move.
+    /// Former addresses that release 0.7.0 left in the configuration after a group move.
     public var formerAddresses: Set<PeerAddress> = []
 
     /// - Parameter seeds: The addresses of the other nodes at the directory's first start.
@@ -65,12 +65,16 @@ public struct AddressRecord: Hashable, Sendable {
         if hasNewPeer, address != recordedAddress {
             movedTo = address
             fallbacks = [:]
+            didListen(with: flags)
         }
-        lastFlags.merge(flags.addresses) { $1 }
         fallbacks.merge(flags.named) { $1 }
         if !configuration.isFree(node) { fallbacks = fallbacks.filter { configuration.isMember($0.key) } }
         formerAddresses = formerAddresses.intersection(recorded).subtracting(flags.addresses.values)
     }
+
+    /// Call it once the node listens. The flags of a start that failed before are still new at the next one, as when a
+    /// copy was first given its original's address.
+    public mutating func didListen(with flags: PeerFlags) { lastFlags.merge(flags.addresses) { $1 } }
 }
 
 extension Configuration {

@@ -88,6 +88,9 @@ public final class NodeServer: Sendable {
         let files = DataFilesCheck(log: logDisk, storePath: directory.storePath, store: store, ending: ending)
         node.start()
         let raftAddress = try await listen(runtime, node, ending)
+        do { try directory.recordListening(with: configuration.peerFlags) } catch {
+            logger.warning("cannot save the --peer flags, so the next start takes them for new ones: \(error)")
+        }
         let service = runtime.makeService(node, ending)
         let federation = runtime.makeFederation(service, node, logger: logger)
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)

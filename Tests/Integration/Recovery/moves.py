@@ -64,6 +64,9 @@ def a_node_joins_a_copy(sandbox: Sandbox) -> None:
     time.sleep(DIAL_SECONDS)
     connections = inbound_connections(originals)
     peers = new_peers()
+    # The operator first forgets the node's own address.
+    flags = [f"--data-dir={originals[0].data}-copy", f"--peer=1={addresses(originals[0])[1]}", *peers[1:]]
+    assert "in use" in sandbox.attempt("serve", "--port=0", "--no-embeddings", *flags).stderr
     copies = [start_copy(sandbox, node, peers) for node in originals[:3]]
     store(copies[0], "copy")
     joined = join(sandbox, copies[1])

@@ -39,15 +39,18 @@ import TextFormats
         return book
     }
 
-    @Test(arguments: [["old1", "old2", "old3", "old4"], ["new1", "new2", "old3", "old4"]])
-    func `a copy of 0.7.0 dials no original, and has their addresses removed`(hosts: [String]) throws {
+    @Test(arguments: [
+        (["old1", "old2", "old3", "old4"], "new3:9177"), (["new1", "new2", "old3", "old4"], "old3:9177"),
+    ])
+    func `a copy of 0.7.0 dials no original, and has an omitted address removed`(hosts: [String], third: String) throws
+    {
         let book = try migratedBook(in: configuration(hosts))
         let dialled = book.peers.sorted().flatMap { book.addresses(of: $0)?.all ?? [] }
         #expect(dialled == [address("new2"), address("new3")])
         let moved = book.relocations(
             in: configuration(hosts), reached: [NodeID(2): address("new2")], isSettledLeader: true)
         let next = try configuration(hosts).applying(MembershipChange(relocate: moved))
-        #expect(next.members.map(\.address) == ["new1:9177", "new2:9177", "", ""])
+        #expect(next.members.map(\.address) == ["new1:9177", "new2:9177", third, ""])
     }
 
     @Test func `a record is read as it was written`() throws {
@@ -75,7 +78,7 @@ import TextFormats
         #expect(book.addresses(of: NodeID(2))?.all == [address("typo"), address("two")])
     }
 
-    @Test func `no node is added until a joint move is recorded`() async throws {
+    @Test func `no node is added until a group move is recorded`() async throws {
         let backend = ScriptedMembershipBackend(threeVoters())
         backend.onPause { number, state in state.hasCurrentAddresses = number >= 5 }
         await backend.pause()

@@ -6,6 +6,8 @@ import TextFormats
 /// Operators follow the manual, with lists that are as stale or partial as it allows. A copy is a cluster like any other,
 /// so it is moved and copied in turn.
 struct AddressRun {
+    private enum Move { case toNewMachines, swapping, leavingOne }
+
     private static let clustersMax = 3
     private static let nodesMax = 7
 
@@ -60,12 +62,12 @@ struct AddressRun {
             try settle(number)
         case 8:
             trace("move cluster \(number)")
-            try moveAll(of: number, swaps: !clusters[number].discovers && random.chance(1, of: 3))
+            try moveAll(of: number, random.pick([.toNewMachines, .toNewMachines, .swapping, .leavingOne]))
         default:
             guard clusters.count < Self.clustersMax else { return }
             trace("copy cluster \(number)")
             clusters.append(clusters[number])
-            try moveAll(of: clusters.count - 1, swaps: false)
+            try moveAll(of: clusters.count - 1, .toNewMachines)
         }
     }
 
@@ -81,23 +83,25 @@ struct AddressRun {
     }
 
     /// Starts the voters at new addresses, in any order. Their lists may omit the learners, which then stay down.
-    private mutating func moveAll(of number: Int, swaps: Bool) throws(ScenarioError) {
+    private mutating func moveAll(of number: Int, _ move: Move) throws(ScenarioError) {
         let places = clusters[number].nodes.indices.shuffled(using: &random)
-        let swapped = places.map { clusters[number].nodes[$0].address }
+        let former = clusters[number].nodes.map(\.address)
         for place in places {
             clusters[number].stop(place)
-            clusters[number].nodes[place].address = swaps ? swapped[place] : newAddress()
             clusters[number].nodes[place].needsAddresses = true
+            if move == .leavingOne, place == places.last { continue }
+            clusters[number].nodes[place].address = move == .swapping ? former[places[place]] : newAddress()
         }
-        let omitted =
-            !swaps && !clusters[number].discovers && random.chance(1, of: 2) ? clusters[number].newest.learners : []
+        let omits = move == .toNewMachines && !clusters[number].discovers && random.chance(1, of: 2)
+        let omitted = omits ? clusters[number].newest.learners : []
         for place in places where !omitted.contains(clusters[number].nodes[place].id) {
             clusters[number].giveCurrentAddresses(to: place, omitting: omitted)
+            if random.chance(1, of: 10) { clusters[number].failToStart(place, at: former[place]) }
             clusters[number].start(place)
             try run(number, rounds: random.next(below: 3))
         }
-        // Swapped addresses count as no move, so a node needs its flags until they are recorded.
-        if swaps { try settle(number) }
+        // A node whose own address is not a new one has not moved, so it needs its flags until the others' are recorded.
+        if move != .toNewMachines { try settle(number) }
     }
 
     private mutating func run(_ number: Int, rounds: Int) throws(ScenarioError) {

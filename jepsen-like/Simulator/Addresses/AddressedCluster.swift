@@ -20,6 +20,7 @@ struct AddressedCluster {
         var reached: [NodeID: PeerAddress] = [:]
 
         var configuration: Configuration { log.last ?? .none }
+        var applied: Configuration { appliedCount > 0 ? log[appliedCount - 1] : .none }
     }
 
     var nodes: [Node]
@@ -57,11 +58,18 @@ struct AddressedCluster {
         nodes[place].needsAddresses = false
     }
 
+    /// A start that cannot listen, because it was given an address that is in use.
+    mutating func failToStart(_ place: Int, at address: PeerAddress) {
+        let node = nodes[place]
+        nodes[place].record.start(node.id, at: address, flags: node.flags, in: node.applied)
+    }
+
     mutating func start(_ place: Int) {
         stop(place)
         var node = nodes[place]
-        let applied = node.appliedCount > 0 ? node.log[node.appliedCount - 1] : .none
+        let applied = node.applied
         node.record.start(node.id, at: node.address, flags: node.flags, in: applied)
+        node.record.didListen(with: node.flags)
         node.book = AddressBook(node: node.id, record: node.record, flags: node.flags)
         node.book?.follow(applied)
         nodes[place] = node

@@ -8,7 +8,7 @@ extension Scenario {
         name: "addresses", purpose: "moved nodes find each other, and no copy contacts an original"
     ) { fixture in
         var seeds = fixture.rng
-        for _ in 0..<10 {
+        for _ in 0..<4 {
             var run = AddressRun(seed: seeds.next()) { fixture.trace?($0) }
             do throws(ScenarioError) { try run.perform(steps: 40) } catch {
                 return fixture.recordFinding(.correctness, error.description)

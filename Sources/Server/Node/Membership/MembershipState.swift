@@ -27,7 +27,7 @@ struct MembershipState: Hashable, Sendable {
     /// What keeps this node from working, by its own account or the leader's.
     var ownStall: Stall?
     var sites = Sites()
-    /// False until the cluster has recorded a joint move of this node. A new member would dial the former addresses.
+    /// False until the cluster has recorded a group move of this node. A new member would dial the former addresses.
     var hasCurrentAddresses = true
 
     /// Returns nil if this node does not know.

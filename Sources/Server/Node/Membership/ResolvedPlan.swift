@@ -76,7 +76,7 @@ extension MembershipPlan {
         }
     }
 
-    /// Checks that a sole member has an address. One of several has none only while it is absent after a joint move.
+    /// Checks that a sole member has an address. One of several has none only while it is absent after a group move.
     private func checkReachable(in configuration: Configuration) throws(ClusterRefusal) {
         guard !add.isEmpty, configuration.members.count == 1 else { return }
         for member in configuration.members where member.address.isEmpty {

@@ -4,7 +4,7 @@ import TextFormats
 /// Stores the record in the text file `addresses`, with one fact on each line.
 extension AddressRecord {
     static let fileName = "addresses"
-    /// The file in which release 0.7.0 recorded a joint move.
+    /// The file in which release 0.7.0 recorded a group move.
     static let movedFileName = "moved"
 
     /// Returns nil if the directory has no such file.

@@ -174,7 +174,15 @@ struct DataDirectory {
         return record
     }
 
-    /// Tells the operator of a joint move what the node still contacts, and which members it does not dial.
+    /// Saves the flags of a start that has got as far as listening for peers.
+    func recordListening(with flags: PeerFlags) throws {
+        var record = addressBook.record
+        record.didListen(with: flags)
+        guard !isUnused, record != addressBook.record else { return }
+        try Self.write(record.encoded, to: AddressRecord.fileName, disk: logDisk)
+    }
+
+    /// Tells the operator of a group move what the node still contacts, and which members it does not dial.
     func moveWarnings(replicated: Configuration?) -> [String] {
         guard addressBook.record.movedTo != nil, let replicated, !addressBook.isCurrent(replicated) else { return [] }
         var book = addressBook
