@@ -48,6 +48,10 @@ import struct RaftCore.SplitMix64
         try #require(index.rowTexts.fact(of: 2_000, version: version) != nil)
         try #require(index.rowTexts.times(of: 2_000, version: version) != nil)
         try #require(index.statistics.postingBytes > 0)
+        // A record's text has a negative row number, and is in none of these caches.
+        let cachedBytes = index.rowTexts.heapBytes
+        index.apply([.removed(row: VectorRow.ofRecord(1))], appliedIndex: test.store.applied().index)
+        #expect(index.rowTexts.heapBytes == cachedBytes)
 
         try test.apply(ids.dropFirst().map { envelope(.delete(DeleteCommand(id: $0))) })
         let remaining = try test.read { reader in reader.cachedTexts(of: [2_000]) }

@@ -48,7 +48,7 @@ final class RecallIndex: Sendable {
             for change in changes { apply(change, &state) }
             return state.models.reduce(0) { $0 + $1.unsavedCount } > before
         }
-        for case .removed(let row) in changes { rowTexts.remove(row: row) }
+        for case .removed(let row) in changes where VectorRow.recordVersion(row) == nil { rowTexts.remove(row: row) }
         if hasVectorChanges { wake() }
     }
 
