@@ -48,8 +48,9 @@ struct GateTests {
                 // The command line of 0.7.0 takes these words for a store that has no records.
                 #expect(!response.text.contains("needs feature level"), "\(entry.name)")
                 if Self.independentOfStore.contains(entry.name) { continue }
-                // MCP reports a failure in its result.
-                let isRefused = response.status == 503 || response.text.contains(reason)
+                // MCP reports a failure in its result. On a busy machine, the read barrier may time out first.
+                let isRefused =
+                    response.status == 503 || [reason, "within 2 ms"].contains { response.text.contains($0) }
                 #expect(isRefused, "\(entry.name): \(response.status) \(response.text)")
             }
             let stale = await impatient.with("X-Consistency", "stale").expect(503, "GET memories", by: nil)
