@@ -41,8 +41,8 @@ extension RaftCore {
         "applyIssued", "durableIndex", "nextSequence", "durableSequence", "hardStateSequence", "pendingWrites", "held",
         "verified", "acknowledged", "refusedForSpace", "storageIsLow", "granted", "refused", "leaderTerm", "peers",
         "commitCheckNeeded", "seenProposals", "transfer", "reads",
-        // Empty, since the exploration has no such input.
-        "disconnectedPairs",
+        // Unset, since the exploration has no such input.
+        "disconnectedPairs", "isStopping",
         // Derived from the configurations.
         "ownStatus",
         // Timers and randomness, which are reset to fixed values.
