@@ -77,9 +77,10 @@ extension RaftNode {
     /// Returns nil for a voter that sets no pace. A working voter of the fastest majority does, however slow it is.
     private func pacedIndex(of voter: NodeID) -> LogIndex? {
         let applied = appliedIndex(of: voter)
+        // It has reported no index yet, and a heartbeat cannot announce this one.
+        guard applied > .zero else { return nil }
         if let index = pace.index(of: voter) { return max(index, applied) }
-        return applied > .zero && applied >= indexAppliedByMajority && core.work(ofVoter: voter).isWorking
-            ? applied : nil
+        return applied >= indexAppliedByMajority && core.work(ofVoter: voter).isWorking ? applied : nil
     }
 
     private var indexAppliedByMajority: LogIndex {
