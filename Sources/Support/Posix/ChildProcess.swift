@@ -55,7 +55,7 @@ public final class ChildProcess: Sendable {
         }
         // The thread retains this object until the child is reaped, so no zombie remains and the exit status is kept.
         do { try SystemThread.start("mneme-child", { self.reap() }) } catch {
-            // Nobody would notice the child's exit.
+            // Without the thread, the child's exit cannot be detected.
             kill(-processID, SIGKILL)
             reap()
             throw ToolError("start \(executable)", errno: error.errorNumber)

@@ -14,7 +14,7 @@ public struct ThreadStartError: Error, Hashable, Sendable, CustomStringConvertib
     public var description: String { "cannot start the thread \(name): \(String(cString: strerror(errorNumber)))" }
 }
 
-/// Starts threads that nobody joins. Use it instead of Foundation's `Thread`, which does not report a failed start.
+/// Starts detached threads. Use it instead of Foundation's `Thread`, which does not report a failed start.
 package enum SystemThread {
     package typealias Body = @Sendable () -> Void
     /// The type of `start`, which tests replace.
