@@ -192,9 +192,7 @@ sim: fetch ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile
 	@$(SIMULATOR) determinism --seeds 1..100
 	@$(SIMULATOR) ledger
 	@$(SIMULATOR) scenario --seeds 1..20
-	@for scenario in addresses handover handover-5; do $(SIMULATOR) scenario $$scenario --seeds 21..200 || exit; done
-	@# A process keeps the memory of each pacing run, so it gets 20 seeds.
-	@for first in $$(seq 21 20 181); do $(SIMULATOR) scenario pacing --seeds $$first..$$((first + 19)) || exit; done
+	@for scenario in addresses pacing handover handover-5; do $(SIMULATOR) scenario $$scenario --seeds 21..200 || exit; done
 	@$(SIMULATOR) run $(or $(ARGUMENTS),--seeds 1..1000)
 	@$(SIMULATOR) store --seeds 1..40
 	@$(SIMULATOR) store --small-disks --seeds 1..40

@@ -79,6 +79,12 @@ public final class VirtualTime: @unchecked Sendable {
     /// reach another queue.
     func unregister(slot: UInt32) { queues[Int(slot)] = nil }
 
+    func discardEvents() {
+        heap = []
+        timers = Slots()
+        scripts = Slots()
+    }
+
     func push(at time: UInt64, kind: Kind, node: UInt16, slot: UInt32) {
         sequence += 1
         heap.append(

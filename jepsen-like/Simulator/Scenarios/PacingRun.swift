@@ -104,13 +104,15 @@ final class PacingRun: @unchecked Sendable {
         let levelBytes = 3 * command.count + slowBytesPerSecond
         // The voter gains a third of its rate, or what the writers' shares leave.
         let gain = min(slowBytesPerSecond / 3, slowBytesPerSecond - writers.count * Self.shareBytes)
+        // The pace advances by whole writes, and the heartbeat that asks for the voter's progress waits behind another.
+        let waitSecondsMax = pacedWaitSeconds + max(0.5, 2 * slowSeconds)
         var limit = 0
         var seconds = 0
         while backlogBytes > levelBytes, seconds <= limit {
             // The voter's disk counts as slow for a few more writes, during which the backlog can grow.
             if seconds < 10 { limit = max(limit, seconds + 10 + 3 * backlogBytes / (2 * gain)) }
             fixture.trace?("\(fixture.now / 1_000) us \(slow) is \(backlogBytes) bytes behind")
-            try run(seconds: 1, waitSecondsMax: pacedWaitSeconds + 0.5)
+            try run(seconds: 1, waitSecondsMax: waitSecondsMax)
             seconds += 1
         }
         guard backlogBytes <= levelBytes else {
@@ -138,14 +140,14 @@ final class PacingRun: @unchecked Sendable {
         else { return }
         writers[id]?.isSending = true
         writers[id]?.roomsTaken += 1
-        node.propose(command, timeoutNanoseconds: 10 * Self.second) { [self, unowned node] result in
+        node.propose(command, timeoutNanoseconds: 10 * Self.second) { [weak self, unowned node] result in
             // Any other result leaves the writer waiting, which is reported.
-            guard case .applied(let index, _) = result else { return }
+            guard let self, case .applied(let index, _) = result else { return }
             writers[id]?.isSending = false
             writers[id]?.waitingSince = fixture.now
-            node.waitForLaggingVoters(toApply: index) { [self] in
-                writers[id]?.roomsTaken -= 1
-                write(on: id)
+            node.waitForLaggingVoters(toApply: index) { [weak self] in
+                self?.writers[id]?.roomsTaken -= 1
+                self?.write(on: id)
             }
             write(on: id)
         }

@@ -213,6 +213,9 @@ final class ScenarioFixture: @unchecked Sendable {
         outcome.events = cluster.time.eventCount
         outcome.leaders = cluster.monitor.leaderCount
         outcome.messages = cluster.network.deliveredCount
+        // Running nodes and their timers form reference cycles, which would keep every log in memory.
+        for id in nodes { cluster.node(id).end(.kill) }
+        cluster.time.discardEvents()
         return outcome
     }
 }
