@@ -113,9 +113,9 @@ public final class WebhookDispatcher: Sendable {
         // A new subscription is committed to SQLite at once, so only the events of known ones need a commit.
         context.skipsOpenTransaction = current.queues.isEmpty
         do throws(ServiceError) {
-            scheduler = try await service.read(context, in: nil) { reader throws(StoreError) in
+            scheduler = try await service.read(context, in: nil) { [clock] reader throws(StoreError) in
                 var next = current
-                try next.poll(from: reader)
+                try next.poll(from: reader, wallNanoseconds: clock.wallNanoseconds())
                 return next
             }
         } catch {

@@ -72,8 +72,8 @@ struct WebhookScheduler: Sendable {
 
     // MARK: Input
 
-    mutating func poll(from reader: StoreReader) throws(StoreError) {
-        let subscriptions = try reader.subscriptions(owner: nil)
+    mutating func poll(from reader: StoreReader, wallNanoseconds: Int64) throws(StoreError) {
+        let subscriptions = try reader.activeSubscriptions(owner: nil, at: wallNanoseconds)
         guard !subscriptions.isEmpty || !queues.isEmpty else { return }
         setSubscriptions(subscriptions, cursors: try reader.cursors())
         // Read as many rows as possible, because other subscribers' rows may lie behind one subscriber's backlog.

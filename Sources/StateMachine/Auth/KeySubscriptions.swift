@@ -1,5 +1,5 @@
 /// Ends a webhook subscription when its creator's key expires or is revoked, because the webhook keeps reading on that
-/// agent's behalf.
+/// agent's behalf. A wrong clock can expire a key, so that only suspends the subscription until the `TrustedTime` agrees.
 extension ApplyContext {
     func tieToKey(subscription id: String) throws(StoreError) {
         guard let permit = entry.auth.permit else { return }
@@ -13,21 +13,30 @@ extension ApplyContext {
         }
     }
 
-    /// Removes the subscriptions of expired and revoked keys. It runs before every command, so that nothing stored
-    /// after a key ends reaches its webhooks. `subscriptionsCheckNanoseconds` only saves the query and cannot make
-    /// replicas differ: a restarted node runs the query earlier, but finds nothing to remove.
+    /// It runs before every command, so that nothing stored after a key was revoked reaches its webhooks.
     func removeSubscriptionsOfInactiveKeys() throws(StoreError) {
-        guard keys.mode != .open, entry.time >= subscriptionsCheckNanoseconds else { return }
+        try removeSubscriptions(ofKeysEndedBy: meta.has(.expirySuspendsWebhooks) ? .min : entry.time)
+    }
+
+    /// Removes the subscriptions of revoked keys, and of those that have expired by this time. Returns their number.
+    ///
+    /// `subscriptionsCheckNanoseconds` only saves the query and cannot make replicas differ: a restarted node runs the
+    /// query earlier, but finds nothing to remove.
+    @discardableResult
+    func removeSubscriptions(ofKeysEndedBy time: Int64) throws(StoreError) -> Int {
+        guard keys.mode != .open, time >= subscriptionsCheckNanoseconds else { return 0 }
         subscriptionsCheckNanoseconds = .max
+        let countBefore = subscriptionsCount
         for tie in try ties() {
             if let key = keys.permits[tie.key]?.key, !key.isRevoked,
-                key.isActive(at: entry.time) || !isPlausible(cutoff: Timestamp.text(nanoseconds: key.expiryNanoseconds))
+                key.isActive(at: time) || !isPlausible(cutoff: Timestamp.text(nanoseconds: key.expiryNanoseconds))
             {
                 subscriptionsCheckNanoseconds = min(subscriptionsCheckNanoseconds, key.expiryNanoseconds)
             } else {
                 _ = try unsubscribe(UnsubscribeCommand(id: tie.id))
             }
         }
+        return Int(countBefore - subscriptionsCount)
     }
 
     private func ties() throws(StoreError) -> [(id: String, key: KeyID)] {

@@ -55,4 +55,6 @@ extension ApplyRule {
 
     /// The time of a `TrimHistoryCommand` or `CollectRecordsCommand` may lag. It says what is due, and dates no change.
     package static let removalsUseOwnTime = trustedTime
+    /// The subscriptions of an expired key stay until a `TrimHistoryCommand` removes them.
+    static let expirySuspendsWebhooks = trustedTime
 }

@@ -25,7 +25,7 @@ import Testing
     private func deliveries(on shard: String) throws -> [(change: Int64, header: Int64)] {
         try fleet[shard].service.store.read { reader throws(StoreError) in
             var scheduler = WebhookScheduler()
-            try scheduler.poll(from: reader)
+            try scheduler.poll(from: reader, wallNanoseconds: 0)
             return scheduler.queues.values.flatMap(\.waiting).map { item in
                 let headers = WebhookMessage(item.delivery, secretHash: [], nowNanoseconds: 0).headers
                 return (item.delivery.number, Int64(headers.first { $0.name == "x-mneme-delivery" }?.value ?? "") ?? 0)

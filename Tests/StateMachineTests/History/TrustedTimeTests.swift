@@ -49,6 +49,56 @@ import Testing
         }
     }
 
+    @Test func `a wrong clock only suspends the webhooks of a key that it expires`() throws {
+        try expectRule(from: FeatureLevel.trustedTime) { test in
+            try subscribeAndPassExpiryOfKey(test)
+            return try activeSubscriptions(test, onDay: 11) == 0 && activeSubscriptions(test, onDay: 1) == 1
+        }
+    }
+
+    @Test func `the webhooks of an expired key are removed by the trusted time`() throws {
+        let test = try TestStore()
+        try test.raise(to: FeatureLevel.max)
+        try subscribeAndPassExpiryOfKey(test)
+        let options = TimedRemoval.Options(archivesExpired: true, archiveDaysMax: nil, step: .init(bytesMax: 1 << 20))
+        for (trustedDay, expected) in [(Int64(9), 1), (10, 0)] {
+            let times = TrustedTime.Times(now: instant(ofDay: 11), trusted: instant(ofDay: trustedDay))
+            let trim = try test.read { reader throws(StoreError) in
+                try TimedRemoval.history.nextCommand(reader, options, at: times)
+            }
+            if let trim { try test.apply([trim]) }
+            #expect(try test.count("subscriptions") == expected)
+        }
+    }
+
+    private func instant(ofDay day: Int64) -> Int64 { baseNanoseconds + day * Self.day * Self.second }
+
+    private func activeSubscriptions(_ test: TestStore, onDay day: Int64) throws -> Int {
+        let now = instant(ofDay: day)
+        return try test.read { reader throws(StoreError) in try reader.activeSubscriptions(owner: nil, at: now).count }
+    }
+
+    /// The key expires on day 10, and somebody else writes on day 11.
+    private func subscribeAndPassExpiryOfKey(_ test: TestStore) throws {
+        let root = AccessKey(
+            kind: .secret, hash: SHA256Digest.of([1]), agentID: "eva", grants: [Grant(.admin, in: "**")])
+        var key = AccessKey(kind: .secret, hash: SHA256Digest.of([2]), agentID: "ada", grants: root.grants)
+        key.expiryNanoseconds = instant(ofDay: 10)
+        let subscribe = SubscribeCommand(
+            id: "hook", url: "https://example.com/", events: "*", secretHash: [], namespaceFilter: nil,
+            agentFilter: nil, caller: "ada", agentRowID: "row", at: time(0))
+        try test.apply(.key(.create(root, isGradual: false)))
+        let steps: [(Command, AccessKey, Int64)] = [
+            (.key(.create(key, isGradual: false)), root, 0), (.subscribe(subscribe), key, 0),
+            (.store(storing("a")), root, 11),
+        ]
+        for (command, caller, day) in steps {
+            var write = envelope(command, at: day * Self.day)
+            write.credential = Credential(.key(caller.id), address: nil)
+            try test.apply([write])
+        }
+    }
+
     /// A change with an old date among recent ones makes those look like the work of a wrong clock.
     @Test func `a lagging time neither dates a change nor makes recent history look wrongly dated`() throws {
         let test = try TestStore()

@@ -123,8 +123,8 @@ extension MemoryOperations {
     private func ownSubscriptions(
         owner: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Subscription]> {
-        try await query("subscriptions", caller) { (reader, _) throws(StoreError) in
-            try reader.subscriptions(owner: owner).filter { subscription in
+        try await query("subscriptions", caller) { (reader, now) throws(StoreError) in
+            try reader.activeSubscriptions(owner: owner, at: now.nanoseconds).filter { subscription in
                 // Non-admin keys see only their own subscriptions, because a webhook URL often contains a secret.
                 guard let permit = caller.permit, !permit.permissions.contains(.admin) else { return true }
                 return subscription.createdBy == permit.key.agentID

@@ -1,7 +1,7 @@
 /// What a leader removes when its time has come. Only archiving, which can be undone, goes by the clock. Everything else
 /// goes by the `TrustedTime`.
 public enum TimedRemoval: CaseIterable, Sendable {
-    /// Changes, earlier texts and decided requests beyond their retention.
+    /// Changes, earlier texts and decided requests beyond their retention, and the subscriptions of expired keys.
     case history
     /// Archived memories beyond `Options.archiveDaysMax`.
     case archive
@@ -51,7 +51,9 @@ public enum TimedRemoval: CaseIterable, Sendable {
         // At an earlier level, apply would trim by the agreed time.
         let isClockTrusted = Timestamp.difference(times.now, times.trusted) <= TrustedTime.driftNanosecondsMax
         guard reader.database.has(.removalsUseOwnTime) || isClockTrusted else { return nil }
-        guard try reader.hasExpiredHistory(atNanoseconds: times.now, dueBy: times.trusted) else { return nil }
+        let hasHistory = try reader.hasExpiredHistory(atNanoseconds: times.now, dueBy: times.trusted)
+        let suspended = try reader.suspendedSubscriptions(at: times.trusted)
+        guard hasHistory || !suspended.isEmpty else { return nil }
         return CommandEnvelope(timeNanoseconds: times.trusted, command: .trimHistory(TrimHistoryCommand()))
     }
 

@@ -249,6 +249,23 @@ extension StoreReader {
         return found.filter { $0.namespaceFilter.map(hides) != true }
     }
 
+    /// Returns those subscriptions whose key has not expired by this time.
+    public func activeSubscriptions(owner: String?, at nanoseconds: Int64) throws(StoreError) -> [Subscription] {
+        let suspended = try suspendedSubscriptions(at: nanoseconds)
+        return try subscriptions(owner: owner).filter { !suspended.contains($0.id) }
+    }
+
+    /// Returns the ids of the subscriptions whose key has expired by this time.
+    func suspendedSubscriptions(at nanoseconds: Int64) throws(StoreError) -> Set<String> {
+        guard database.has(.accessKeys) else { return [] }
+        let sql = "SELECT subscription_id, body FROM key_subscriptions JOIN access_keys ON id = key_id"
+        var suspended: Set<String> = []
+        for (id, body) in try database.rows(sql, [], { ($0.text(0), $0.blob(1)) }) {
+            if try !AccessKey(stored: body).isActive(at: nanoseconds) { suspended.insert(id) }
+        }
+        return suspended
+    }
+
     /// Returns the queued webhook deliveries, oldest first.
     public func deliveries(limit: Int) throws(StoreError) -> [Delivery] {
         let sql = "SELECT \(Delivery.columns) FROM deliveries ORDER BY number LIMIT ?1"
